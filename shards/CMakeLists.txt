@@ -393,14 +393,16 @@ gf_library(shards
   execution/requests/readers.c
   execution/requests/receive.c
   execution/requests/request.c
-  execution/requests/request_fetch.c
+  execution/requests/row_job.c
+  execution/requests/found_values.c
   execution/requests/request_pool.c
   execution/requests/route.c
   execution/requests/scan_relay.c
   execution/requests/script_mode.c
   execution/requests/sentinel_mode.c
   execution/requests/session.c
-  execution/requests/slice.c
+  execution/requests/slice_worth.c
+  execution/requests/job_fiber.c
   execution/requests/slice_pace.c
   execution/requests/source_mode.c
   execution/requests/subscriber_mode.c

@@ -24,7 +24,7 @@
 #include "shards/execution/clients/encryption.h"
 #include "shards/execution/clients/listener.h"
 #include "shards/execution/clients/ports.h"
-#include "shards/execution/requests/request_fetch.h"
+#include "shards/execution/requests/slice.h"
 #include "shards/modules.h"
 #include "shards/services/to_redis/roster.h"
 #include "shards/shutdown.h"
@@ -479,7 +479,7 @@ static int core_start(struct gf_core *core, void *context)
         gf_clock_watch_tick(worker);
         /* In this order: from a log that is being read there is no way back. */
         error = gf_cold_open(worker, why, sizeof(why));
-        gf_request_fetch_init(worker);
+        gf_found_values_init(worker);
         if (error == GF_OK)
             error = gf_listeners_start(worker, why, sizeof(why));
         if (error == GF_OK) {

@@ -29,6 +29,7 @@
 #include "shards/execution/pubsub/notify.h"
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/execution/pubsub/tracking.h"
+#include "shards/execution/requests/draft_send.h"
 #include "shards/execution/requests/batching.h"
 #include "shards/execution/requests/handover.h"
 #include "shards/execution/requests/loan.h"
@@ -370,6 +371,8 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_watch_init(worker);
     gf_usage_init(worker);
     gf_slicing_init(worker);
+    worker->events.store.may_store = gf_draft_send;
+    gf_events_answer_stores(&worker->events);
     gf_source_init(worker);
     gf_balance_init(worker);
     gf_borrow_init(worker);

@@ -443,7 +443,7 @@ static bool script_sleeps(const struct gf_worker *worker)
 
     for (struct gf_link *link = gf_list_peek_front(batches); link;
          link = gf_list_next(batches, link)) {
-        if (!gf_timer_is_idle(&gf_container(link, struct gf_batch, link)->hold.timer))
+        if (!gf_timer_is_idle(&gf_container(link, struct gf_batch, link)->hold.slice.timer))
             return true;
     }
     return false;

@@ -321,7 +321,7 @@ static bool busy_step(const struct step *step)
         return false;
     hold->txn.terms.busy =
         gf_bytes_is(step->words[1], "1") ? GF_TXN_BUSY_FUNCTION : GF_TXN_BUSY_SCRIPT;
-    gf_hold_set_long(hold, true);
+    gf_slice_set_long(&hold->slice, true);
     gf_hold_yield(hold, 0);
     return answer_with(step, "+OK\r\n");
 }

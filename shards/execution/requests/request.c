@@ -14,7 +14,7 @@
 #include "shards/execution/requests/exec_rows.h"
 #include "shards/execution/requests/execute.h"
 #include "shards/execution/requests/pipeline.h"
-#include "shards/execution/requests/request_fetch.h"
+#include "shards/execution/requests/row_job.h"
 #include "shards/execution/requests/scan_relay.h"
 #include "shards/execution/requests/slice.h"
 #include "shards/execution/requests/source_mode.h"
@@ -92,7 +92,7 @@ bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request)
     request->state = GF_REQUEST_ARRIVED;
     if (!request->holds)
         request_hold(worker, request, is_cold);
-    return is_cold ? gf_request_fetch(worker, request) : gf_slice_run(worker, request);
+    return gf_row_job_start(worker, request, is_cold);
 }
 
 bool gf_request_only_reads(const struct gf_request *request)
@@ -158,7 +158,7 @@ bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
     if (GF_UNLIKELY(request->command->flags & GF_BLOCKING) && request->waiter)
         return gf_waiters_run(worker, request);
     if (GF_UNLIKELY(request->holds) && gf_request_is_worth_slices(worker, request))
-        return gf_slice_run(worker, request);
+        return gf_row_job_start(worker, request, false);
     return request_run_command(worker, request) || gf_request_run_again(worker, request);
 }
 

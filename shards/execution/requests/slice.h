@@ -1,21 +1,15 @@
-/* Commands that run in slices: COPY of a large hash, SUNIONSTORE of large sets.
+/* Work that pauses: a *job* runs on a fiber, one slice at a time. It is a row of one core
+ * (row_job.h), or a hold (scripts/hold.h), which borrows the partitions anew for each slice.
  *
- * Such a command (GF_SLICED) runs on a fiber, and keeps its keys locked (lock.h). Its loops call
- * gf_exec_pause, which leaves the fiber when the slice is used up. In each turn of the core, one
- * paused command gets its next slice:
- *
- *   gf_request_run --> slice begins --> ... gf_exec_pause: over --> waiting --+
- *        ^                                                           |        | next turn
- *        | gf_request_ran <-- the command has returned <-- ... <-----+--------+
+ * A long command (GF_SLICED), such as COPY of a large hash, keeps its keys locked (lock.h). Its
+ * loops call gf_exec_pause, which leaves the fiber when the slice is used up. In each turn of the
+ * core, one long job gets its next slice.
  *
  * Pauses do not change the result. No other command gets at the keys, and during a pause:
  *
  *   objects            on the cores of its keys do not move (gf_heap_pin)
  *   its partitions     count as locked for expiry, eviction and flushing
  *   arguments, answer  belong to the request
- *
- * A command over several cores, and a long EXEC, are jobs. They pause on the fiber of their hold
- * (scripts/hold.h), and borrow the partitions anew for each slice.
  *
  * A command that reads keys it does not name (SORT with BY) locks all partitions. If it changes
  * nothing, other commands may read between its slices (lock.h: `reads`).
@@ -33,6 +27,7 @@
 #include "core/driver.h"
 #include "core/fiber.h"
 #include "core/list.h"
+#include "core/timer.h"
 #include "modules/exec.h"
 #include "shards/base/partitions/untouched.h"
 #include "shards/base/stats/timing.h"
@@ -40,18 +35,23 @@
 
 struct gf_command;
 struct gf_plan;
-struct gf_request;
 struct gf_run;
 struct gf_worker;
 
 #define GF_SLICE_NS 200000u     /* of one turn */
 #define GF_SLICE_ELEMENTS 2000u /* more are worth slices: they take about as long as one */
 
-/* The time of some work on a fiber: of a request in slices, or of jobs. */
+#define GF_SLICE_UNTIL_WOKEN UINT64_MAX /* as a time to rest: until gf_slice_wake */
+
+/* The fiber of a job, and its time. The owner sets the first five fields. */
 struct gf_slice {
     struct gf_worker *worker;
     /* On the fiber; returns when the next slice begins, after rest_ns at the earliest. */
     void (*yield)(struct gf_slice *slice, uint64_t rest_ns);
+    void (*around)(struct gf_slice *slice, bool enters); /* the fiber, once it has left; or NULL */
+    void (*ended)(struct gf_slice *slice);
+    struct gf_fibers *stacks;
+
     const struct gf_run *inner; /* the command that runs                            */
     uint64_t now_ms;            /* ... and its time, which stands still             */
     struct gf_timing_span span; /* of the slice that runs                           */
@@ -59,13 +59,24 @@ struct gf_slice {
     uint64_t duration_ns;       /* of those before                                  */
     struct gf_draft *drafts;    /* that the command has logged; owned               */
     bool must_run;              /* as in gf_page_in, for the keys that it finds     */
+
+    struct gf_fiber *fiber;
+    void (*action)(struct gf_slice *slice);
+    uint32_t pending; /* the fiber goes on after so many calls of gf_slice_go_on, or of `turn` */
+    struct gf_op turn;
+    struct gf_timer timer;
+    struct gf_link link; /* gf_slicing.waiting */
+    bool in_session;     /* it waits for a session command, which counts as running */
+    bool is_waiting;     /* for gf_slice_wake ... */
+    bool is_woken;       /* ... which has come before */
+    bool is_long;
 };
 
-/* One core's commands in slices. */
+/* One core's jobs. */
 struct gf_slicing {
-    struct gf_fibers fibers;
-    struct gf_list waiting;        /* gf_sliced.link, whose turn is next first; owned */
-    uint32_t resting_count;        /* that join them when a timer fires              */
+    struct gf_fibers stacks;         /* of rows; scripts need larger ones */
+    struct gf_list waiting;        /* gf_slice.link of long jobs, whose turn is next first */
+    uint32_t resting_count;        /* that join them when a timer fires */
     struct gf_slice *running;      /* on the fiber that is entered; or NULL          */
     struct gf_untouched untouched; /* of the command that runs, on a fiber or not */
     struct gf_op op;               /* deferred while anybody waits                   */
@@ -73,6 +84,9 @@ struct gf_slicing {
 
 void gf_slicing_init(struct gf_worker *worker);
 void gf_slicing_deinit(struct gf_worker *worker);
+
+/* gf_found_values_init - after gf_cold_open. */
+void gf_found_values_init(struct gf_worker *worker);
 
 /* gf_slice_is_worth - whether the values of a GF_SLICED command are large enough for slices. The
  * partitions of its keys must be on this core. */
@@ -82,11 +96,30 @@ bool gf_slice_is_worth(const struct gf_worker *worker, const struct gf_command *
 /* gf_slice_plan_is_worth - the same, for keys that a plan has already located. */
 bool gf_slice_plan_is_worth(const struct gf_worker *worker, struct gf_plan *plan, uint32_t db);
 
-/* gf_slice_run - begin to run a request's command, whose keys or partitions are locked for it.
- * true: it is DONE already. false: gf_request_ran follows. */
-bool gf_slice_run(struct gf_worker *worker, struct gf_request *request);
+/* gf_slice_start - run main(context) on a fiber, and then `ended`; perhaps all within this call.
+ * false: there is no memory for a stack, and nothing was run. */
+bool gf_slice_start(struct gf_slice *slice, void (*main)(void *context), void *context);
+
+/* gf_slice_go_on - on the core's stack: one thing that is pending is over. */
+void gf_slice_go_on(struct gf_slice *slice);
+
+/* gf_slice_wake - never within this call. Also from any fiber. */
+void gf_slice_wake(struct gf_slice *slice);
+
+/* gf_slice_set_long - others should expect to wait for it. */
+void gf_slice_set_long(struct gf_slice *slice, bool is_long);
 
 /* Called on the fiber: */
+
+/* gf_slice_await - run `action` on the core's stack, and return when nothing is pending. Whatever
+ * may run other requests is such an action, because fibers do not nest. */
+void gf_slice_await(struct gf_slice *slice, void (*action)(struct gf_slice *slice));
+
+/* gf_slice_sleep - 0: until its next turn. GF_SLICE_UNTIL_WOKEN may end early, so it needs a loop. */
+void gf_slice_sleep(struct gf_slice *slice, uint64_t delay_ns);
+
+/* gf_slice_of_exec - of a command that can pause; or NULL. */
+struct gf_slice *gf_slice_of_exec(const struct gf_worker *worker, const struct gf_exec *x);
 
 /* gf_slice_begin_run - set the pace and the clock of `x`, before a command begins. */
 void gf_slice_begin_run(struct gf_worker *worker, const struct gf_run *run, struct gf_exec *x);

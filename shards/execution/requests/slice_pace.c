@@ -1,6 +1,4 @@
 /* The clock of work on a fiber, and the pauses of its commands. See slice.h. */
-#include "shards/execution/requests/slice_pace.h"
-
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/base/partitions/command_run.h"

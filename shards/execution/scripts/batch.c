@@ -71,9 +71,9 @@ uint64_t gf_batch_clock_ms(const struct gf_batch *batch)
 
 void gf_batch_set_long(struct gf_batch *batch)
 {
-    bool has_others = batch->has_company && !batch->hold.is_long;
+    bool has_others = batch->has_company && !batch->hold.slice.is_long;
 
-    gf_hold_set_long(&batch->hold, true);
+    gf_slice_set_long(&batch->hold.slice, true);
     gf_job_queue_release(batch); /* at the locks, they can get BUSY */
     if (!has_others)
         return;
@@ -174,7 +174,7 @@ static bool may_go_on(struct gf_batch *batch, uint32_t readied)
 
     if (readied != worker->waiting.readied && !(batch->job->is_plain && waits_for_disk))
         return false;
-    return !hold->is_long && !hold->txn.is_prepared && batch->cold_size == 0 &&
+    return !hold->slice.is_long && !hold->txn.is_prepared && batch->cold_size == 0 &&
            gf_slice_duration_ns(worker, &hold->slice) < BATCH_NS;
 }
 
@@ -384,7 +384,7 @@ static void batch_main(void *context)
             return;
         gf_job_queue_release(batch);
         gf_hold_await(hold, jobs_finish);
-        gf_hold_sleep(hold, batch->job->is_plain ? 0 : gf_worker_seed(hold->worker) % pause_ns);
+        gf_slice_sleep(&hold->slice, batch->job->is_plain ? 0 : gf_worker_seed(hold->worker) % pause_ns);
     }
 }
 
@@ -401,9 +401,10 @@ static void batch_destroy(struct gf_batch *batch)
     gf_free(GF_MEMORY_OTHER, batch);
 }
 
-static void batch_ended(struct gf_hold *hold)
+static void batch_ended(struct gf_slice *slice)
 {
-    struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
+    struct gf_batch *batch = gf_container(slice, struct gf_batch, hold.slice);
+    struct gf_hold *hold = &batch->hold;
     struct gf_scripts *scripts = hold->worker->scripts;
 
     gf_job_queue_release(batch);
@@ -423,18 +424,20 @@ void gf_batch_start(struct gf_worker *worker, struct gf_job *job, bool collects)
         batch = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*batch));
         gf_hold_init(&batch->hold, worker);
         batch->hold.slice.yield = gf_eval_yield;
+        batch->hold.slice.ended = batch_ended;
         gf_list_init(&batch->ran);
         gf_list_init(&batch->chosen);
         gf_list_init(&batch->held_up);
     }
     batch->job = job;
     batch->position = 0;
+    batch->hold.grown = 0;
     batch->has_company = false;
     batch->keys.size = 0;
     gf_list_push_back(&scripts->batches, &batch->link);
     if (collects)
         gf_job_queue_collect(batch);
-    if (gf_hold_start(&batch->hold, batch_main, batch_ended))
+    if (gf_slice_start(&batch->hold.slice, batch_main, batch))
         return;
     if (job->request->waiter) { /* only with its keys could it answer its client */
         gf_job_queue_add(worker, job);
@@ -442,7 +445,7 @@ void gf_batch_start(struct gf_worker *worker, struct gf_job *job, bool collects)
         gf_request_refuse(worker, job->request, GF_MSG_SCRIPT_NO_STACK);
         gf_list_push_back(&batch->ran, &job->link);
     }
-    batch_ended(&batch->hold);
+    batch_ended(&batch->hold.slice);
 }
 
 void gf_scripts_init(struct gf_worker *worker)

@@ -272,8 +272,8 @@ static void session_run(struct gf_hold *hold)
     hold->worker->scripts->calling = NULL;
     hold->slice.duration_ns += hold->worker->timing.since_ns - since_ns;
     if (conn->held) { /* it asks other cores */
-        conn->executing = &hold->turn;
-        hold->pending++;
+        conn->executing = &hold->slice.turn;
+        hold->slice.pending++;
     }
     conn->held = true;
 }
@@ -286,9 +286,9 @@ static void run_on_conn(struct gf_batch *batch, const struct gf_call *call, stru
     batch->job->has_published |= (call->command->traits & GF_PUBLISHES) != 0;
     conn->reply.chain = call->reply;
     conn->reply.budgeted = (uint8_t)call->caller.budget;
-    batch->hold.in_session = true;
+    batch->hold.slice.in_session = true;
     gf_hold_await(&batch->hold, session_run);
-    batch->hold.in_session = false;
+    batch->hold.slice.in_session = false;
     conn->reply.chain = &conn->out;
     conn->reply.budgeted = (uint8_t)gf_conn_budget(conn);
     conn->executing = NULL;

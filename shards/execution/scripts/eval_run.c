@@ -55,7 +55,7 @@ static void run_watch_time(struct gf_eval_run *run)
         if (hold->may_restart && !gf_list_empty(&run->batch->ran))
             run_abort_unless_go(run, GF_TXN_RESTART); /* the jobs before it need not wait */
     }
-    if (hold->txn.terms.busy != GF_TXN_GO || !hold->is_long || threshold_ms == 0 ||
+    if (hold->txn.terms.busy != GF_TXN_GO || !hold->slice.is_long || threshold_ms == 0 ||
         ran_ms < threshold_ms)
         return;
     hold->txn.terms.busy = program->is_function ? GF_TXN_BUSY_FUNCTION : GF_TXN_BUSY_SCRIPT;

@@ -1,4 +1,4 @@
-/* The fiber of a hold, and its calls of the coordinator. See hold.h. */
+/* A hold's memory, and its calls of the coordinator. See hold.h. */
 #include "shards/execution/scripts/hold.h"
 
 #include "core/alloc.h"
@@ -19,108 +19,40 @@ static int64_t data_size(const struct gf_worker *worker)
            gf_cold_loaded_size(worker);
 }
 
-/* end_ns: of the slice that goes on; 0: a new one begins. */
-static void fiber_enter(struct gf_hold *hold, uint64_t end_ns)
+static struct gf_hold *hold_of(struct gf_slice *slice)
 {
+    return gf_container(slice, struct gf_hold, slice);
+}
+
+static void fiber_around(struct gf_slice *slice, bool enters)
+{
+    struct gf_hold *hold = hold_of(slice);
     struct gf_worker *worker = hold->worker;
-    bool borrows = hold->txn.has_travelled;
 
-    if (borrows) {
-        gf_events_lend(&worker->events);
-        hold->grown -= data_size(worker);
-    }
-    gf_slice_begin(&hold->slice);
-    if (end_ns != 0)
-        hold->slice.end_ns = end_ns;
-    if (gf_fiber_enter(&worker->scripts->fibers, hold->fiber))
-        hold->fiber = NULL;
-    gf_slice_end(&hold->slice);
-    if (borrows) {
-        hold->grown += data_size(worker);
-        gf_events_return(&worker->events);
-    }
+    if (enters)
+        hold->borrows = hold->txn.has_travelled;
+    if (!hold->borrows)
+        return;
+    hold->grown += enters ? -data_size(worker) : data_size(worker);
+    (enters ? gf_events_lend : gf_events_return)(&worker->events);
 }
 
-/* The fiber has left or ended. It is entered again as long as its actions are done at once. */
-static void fiber_left(struct gf_hold *hold)
+static void action_run(struct gf_slice *slice)
 {
-    while (hold->fiber) {
-        hold->pending++;
-        if (hold->action)
-            hold->action(hold);
-        if (--hold->pending > 0)
-            return;
-        fiber_enter(hold, hold->slice.end_ns);
-    }
-    hold->ended(hold);
-}
-
-bool gf_hold_start(struct gf_hold *hold, void (*main)(void *hold),
-                   void (*ended)(struct gf_hold *hold))
-{
-    bool started;
-
-    hold->ended = ended;
-    hold->grown = 0;
-    hold->slice.duration_ns = 0;
-    gf_slice_begin(&hold->slice);
-    started = gf_fiber_start(&hold->worker->scripts->fibers, main, hold, &hold->fiber);
-    gf_slice_end(&hold->slice);
-    if (started)
-        fiber_left(hold);
-    return started;
+    hold_of(slice)->action(hold_of(slice));
 }
 
 void gf_hold_await(struct gf_hold *hold, void (*action)(struct gf_hold *hold))
 {
-    GF_ASSERT(hold->worker->slicing.running == &hold->slice);
     hold->action = action;
-    gf_fiber_leave(hold->fiber);
-}
-
-static void fiber_wake(struct gf_hold *hold)
-{
-    GF_ASSERT(hold->pending > 0);
-    if (--hold->pending > 0)
-        return;
-    fiber_enter(hold, hold->in_session ? hold->slice.end_ns : 0);
-    fiber_left(hold);
-}
-
-static void turn_done(struct gf_op *op, int result)
-{
-    (void)result; /* always GF_OK */
-    fiber_wake(gf_container(op, struct gf_hold, turn));
-}
-
-static void sleep_fired(struct gf_timer *timer)
-{
-    fiber_wake(gf_container(timer, struct gf_hold, timer));
-}
-
-void gf_hold_sleep(struct gf_hold *hold, uint64_t delay_ns)
-{
-    hold->timer.fired = sleep_fired;
-    if (delay_ns > 0)
-        gf_timer_start(hold->worker->core, &hold->timer, delay_ns);
-    else
-        gf_core_defer(hold->worker->core, GF_PHASE_WORK, &hold->turn);
-    hold->pending++;
-    gf_hold_await(hold, NULL);
-}
-
-void gf_hold_set_long(struct gf_hold *hold, bool is_long)
-{
-    if (hold->is_long != is_long)
-        atomic_fetch_add(&hold->worker->server->slices_count, is_long ? 1u : -1u);
-    hold->is_long = is_long;
+    gf_slice_await(&hold->slice, action_run);
 }
 
 /* ---- the transaction ------------------------------------------------------------------------- */
 
 static void call_done(struct gf_txn *txn)
 {
-    fiber_wake(gf_container(txn, struct gf_hold, txn));
+    gf_slice_go_on(&gf_container(txn, struct gf_hold, txn)->slice);
 }
 
 /* A core's log is sized by the data in its account. So each books its keys' share of the growth. */
@@ -144,7 +76,7 @@ static void call_begin(struct gf_hold *hold)
 {
     if (hold->call == gf_txn_commit && hold->grown != 0)
         growth_share(hold);
-    hold->pending++;
+    hold->slice.pending++;
     hold->call(&hold->txn, call_done);
 }
 
@@ -186,7 +118,8 @@ void gf_hold_init(struct gf_hold *hold, struct gf_worker *worker)
 
     hold->worker = worker;
     hold->slice.worker = worker;
-    hold->turn.done = turn_done;
+    hold->slice.around = fiber_around;
+    hold->slice.stacks = &worker->scripts->fibers;
     hold->uses = gf_alloc_zero(GF_MEMORY_OTHER, partitions * sizeof(*hold->uses));
     hold->txn = (struct gf_txn){
         .worker = worker,
@@ -205,7 +138,7 @@ void gf_hold_init(struct gf_hold *hold, struct gf_worker *worker)
 
 void gf_hold_deinit(struct gf_hold *hold)
 {
-    GF_ASSERT(!hold->fiber && hold->backdated.size == 0);
+    GF_ASSERT(!hold->slice.fiber && hold->backdated.size == 0);
     for (uint32_t i = 0; i < hold->worker->core->count; i++) {
         gf_free(GF_MEMORY_OTHER, hold->txn.participants[i].hashes);
         gf_free(GF_MEMORY_OTHER, hold->txn.participants[i].key_partitions);

@@ -53,24 +53,16 @@ struct gf_hold {
     bool may_restart; /* the running script has had no effect so far              */
     bool killed;
     bool keeps_token;      /* beyond the commit */
-    bool in_session;       /* it waits for a session command, which counts as running */
     bool wide;             /* other cores lend all their free partitions when asked    */
     uint32_t restarts;     /* of the running script */
     uint32_t token_losses; /* ... that ended a wait for the token */
     uint64_t stuck_ns_max; /* then it takes itself to be in a deadlock; 0: never */
 
-    /* The fiber (hold.c). */
-    struct gf_fiber *fiber;
+    /* Its calls (hold.c). */
     void (*action)(struct gf_hold *hold);
     void (*call)(struct gf_txn *txn, gf_txn_done *done);
-    void (*ended)(struct gf_hold *hold);
-    uint32_t pending; /* the fiber goes on when so many things are over */
-    struct gf_op turn;
-    struct gf_timer timer;
-    int64_t grown;   /* bytes of data, while it has borrowed */
-    bool is_waiting; /* for gf_hold_wake ... */
-    bool is_woken;   /* ... which has come before */
-    bool is_long;    /* counted for gf_slices_anywhere                                    */
+    bool borrows;  /* in this slice ... */
+    int64_t grown; /* ... and the bytes of data that it has made in those */
 
     /* The keys (hold_keys.c, hold_wait.c). */
     struct gf_partition_use *uses; /* by id; owned */
@@ -97,22 +89,16 @@ struct gf_hold {
 void gf_hold_init(struct gf_hold *hold, struct gf_worker *worker);
 void gf_hold_deinit(struct gf_hold *hold);
 
-/* gf_hold_start - run main(hold) on a fiber, and then `ended`; perhaps all within this call.
- * false: there is no memory for a stack, and nothing was run. */
-bool gf_hold_start(struct gf_hold *hold, void (*main)(void *hold),
-                   void (*ended)(struct gf_hold *hold));
-
-/* gf_hold_wake - ends a gf_hold_wait, never within this call. Also from any fiber. */
-void gf_hold_wake(struct gf_hold *hold);
+/* gf_hold_wake - ends a gf_hold_wait. */
+static inline void gf_hold_wake(struct gf_hold *hold)
+{
+    gf_slice_wake(&hold->slice);
+}
 
 /* ---- on the fiber ---------------------------------------------------------------------------- */
 
-/* gf_hold_await - run `action` on the core's stack, and return when nothing is pending. Whatever
- * may run other requests is such an action, because fibers do not nest. */
+/* gf_hold_await - as gf_slice_await. */
 void gf_hold_await(struct gf_hold *hold, void (*action)(struct gf_hold *hold));
-
-/* gf_hold_sleep - 0: until the core's next turn. */
-void gf_hold_sleep(struct gf_hold *hold, uint64_t delay_ns);
 
 /* gf_hold_lock - get the first keys, waiting in order. Returns GO, or BUSY and has nothing. */
 enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
@@ -166,9 +152,6 @@ struct gf_hold_pace {
 };
 
 struct gf_pace *gf_hold_pace_init(struct gf_hold_pace *pace, struct gf_hold *hold);
-
-/* gf_hold_set_long - others should expect to wait for it. Until the commit. */
-void gf_hold_set_long(struct gf_hold *hold, bool is_long);
 
 /* gf_hold_prepare - gf_txn_prepare; it may use its keys again afterwards.
  * gf_hold_discard - the same for gf_txn_discard. */

@@ -11,7 +11,7 @@ static struct gf_holds_shared *list_lock(struct gf_hold *hold)
     struct gf_holds_shared *shared = &hold->worker->server->holds;
 
     while (atomic_exchange(&shared->waiters_locked, true))
-        gf_hold_sleep(hold, 0);
+        gf_slice_sleep(&hold->slice, 0);
     return shared;
 }
 

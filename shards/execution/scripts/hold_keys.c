@@ -165,28 +165,13 @@ void gf_hold_yield(struct gf_hold *hold, uint64_t delay_ns)
     if (hold->has_token)
         atomic_store(&hold->worker->server->holds.token_busy, hold->txn.terms.busy);
     (void)gf_hold_call(hold, gf_txn_pause);
-    gf_hold_sleep(hold, delay_ns);
+    gf_slice_sleep(&hold->slice, delay_ns);
     gf_hold_resume(hold);
 }
 
 void gf_hold_wait(struct gf_hold *hold)
 {
-    (void)gf_hold_call(hold, gf_txn_pause);
-    if (!hold->is_woken) {
-        hold->is_waiting = true;
-        hold->pending++;
-        gf_hold_await(hold, NULL);
-    }
-    hold->is_woken = false;
-    gf_hold_resume(hold);
-}
-
-void gf_hold_wake(struct gf_hold *hold)
-{
-    if (hold->is_waiting)
-        gf_core_defer(hold->worker->core, GF_PHASE_WORK, &hold->turn);
-    hold->is_waiting = false;
-    hold->is_woken = true;
+    gf_hold_yield(hold, GF_SLICE_UNTIL_WOKEN);
 }
 
 struct offer {
@@ -238,7 +223,7 @@ static void intents_outwait(struct gf_hold *hold, uint32_t *turns_left)
 
     while (*turns_left > 0 && gf_txn_meets_intents(&hold->txn)) {
         *turns_left = worker->core->now_ns < end_ns && !gf_slices_anywhere(worker) ? *turns_left - 1 : 0;
-        gf_hold_sleep(hold, 0);
+        gf_slice_sleep(&hold->slice, 0);
     }
     if (*turns_left == 0 || atomic_load(&worker->server->intents.starving_count) > 0)
         gf_txn_announce_keys(&hold->txn);
@@ -277,7 +262,7 @@ enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key 
         verdict = gf_hold_call(hold, gf_txn_lock);
         if (verdict != GF_TXN_RESTART)
             break;
-        gf_hold_sleep(hold, txn->terms.is_placed ? 0 : BACK_OFF_NS);
+        gf_slice_sleep(&hold->slice, txn->terms.is_placed ? 0 : BACK_OFF_NS);
     }
     if (txn->terms.is_closed && txn->placed_us == 0)
         txn->placed_us = hold->worker->core->wall_us;
@@ -308,6 +293,6 @@ uint64_t gf_hold_commit(struct gf_hold *hold)
         gf_hold_release_token(hold); /* it wants no more keys */
     (void)gf_hold_call(hold, gf_txn_commit);
     keys_forget(hold);
-    gf_hold_set_long(hold, false);
+    gf_slice_set_long(&hold->slice, false);
     return hold->txn.position;
 }

@@ -96,7 +96,7 @@ static enum gf_txn_verdict token_await(struct gf_hold *hold)
             overdue = true;
             atomic_fetch_add(&shared->token_overdue, 1);
         }
-        gf_hold_sleep(hold, turns < TOKEN_SPINS ? 0 : overdue ? LONG_NS / 2 : LOOK_MIN_NS);
+        gf_slice_sleep(&hold->slice, turns < TOKEN_SPINS ? 0 : overdue ? LONG_NS / 2 : LOOK_MIN_NS);
         if ((overdue || atomic_load(&shared->token_overdue) == 0) && token_try(hold))
             break;
     }
@@ -142,8 +142,8 @@ static void stuck_watch_time(struct gf_hold *hold)
     uint64_t threshold_ms = (uint64_t)hold->worker->settings.busy_reply_threshold;
 
     if (waited_ns(hold) >= LONG_NS)
-        gf_hold_set_long(hold, true);
-    if (hold->may_restart || !hold->is_long || threshold_ms == 0 ||
+        gf_slice_set_long(&hold->slice, true);
+    if (hold->may_restart || !hold->slice.is_long || threshold_ms == 0 ||
         waited_ns(hold) / MS < threshold_ms)
         return;
     hold->txn.terms.busy = GF_TXN_BUSY_SCRIPT;
@@ -153,7 +153,7 @@ static void stuck_watch_time(struct gf_hold *hold)
 
 static void stuck_fired(struct gf_timer *timer)
 {
-    struct gf_hold *hold = gf_container(timer, struct gf_hold, timer);
+    struct gf_hold *hold = gf_container(timer, struct gf_hold, slice.timer);
     struct gf_core *core = hold->worker->core;
 
     if (!hold->stuck_at->is_out)
@@ -179,11 +179,11 @@ static enum gf_txn_verdict grab_await(struct gf_hold *hold, struct gf_participan
     hold->stuck_at = p;
     hold->stuck_since_ns = core->now_ns;
     hold->refused_ns = core->now_ns;
-    hold->timer.fired = stuck_fired;
-    gf_timer_start(core, &hold->timer, LOOK_MIN_NS);
+    hold->slice.timer.fired = stuck_fired;
+    gf_timer_start(core, &hold->slice.timer, LOOK_MIN_NS);
     p->next = step;
     verdict = gf_hold_call(hold, gf_txn_round);
-    gf_timer_stop(core, &hold->timer);
+    gf_timer_stop(core, &hold->slice.timer);
     if (hold->may_restart)
         hold->waited_ns += waited_ns(hold);
     atomic_fetch_sub(&shared->stuck_writers, is_writer(hold));

@@ -185,9 +185,9 @@ bool gf_scripts_stop(struct gf_worker *worker)
         struct gf_hold *hold = &run->batch->hold;
 
         if (hold->may_restart || !worker->record.on)
-            hold->killed |= hold->is_long;
+            hold->killed |= hold->slice.is_long;
         else
-            endless |= hold->is_long && worker->core->now_ns - run->since_ns >= STOP_AFTER_NS;
+            endless |= hold->slice.is_long && worker->core->now_ns - run->since_ns >= STOP_AFTER_NS;
     }
     return endless;
 }
