@@ -12,6 +12,7 @@
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/transaction_run.h"
 #include "shards/execution/requests/words.h"
+#include "shards/execution/scripts/hold.h"
 #include "shards/worker.h"
 
 static struct gf_transaction *transaction_of(const struct gf_request *request)
@@ -29,6 +30,28 @@ void gf_commands_init(struct gf_commands *commands, const struct gf_request *req
     commands->count = transaction ? transaction->commands_count : 1;
     commands->size =
         transaction ? transaction->size : gf_words_size(request->words, request->words_count);
+}
+
+uint32_t gf_commands_keys_count(const struct gf_queued *commands, uint32_t count)
+{
+    uint32_t keys_count = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        keys_count += gf_queued_keys_count(&commands[i]);
+    return keys_count;
+}
+
+uint32_t gf_commands_locate(const struct gf_commands *commands, const struct gf_worker *worker,
+                            struct gf_hold_key *ret_keys)
+{
+    const struct gf_queued *end = commands->items + commands->count;
+    uint32_t found = 0;
+
+    for (const struct gf_queued *it = commands->items; it < end; it++) {
+        for (uint32_t i = 0, count = gf_queued_keys_count(it); i < count; i++)
+            ret_keys[found++] = gf_hold_key_of(worker, gf_queued_key(it, i));
+    }
+    return found;
 }
 
 struct gf_request *gf_exec_request_create(struct gf_conn *conn, const struct gf_command *exec)

@@ -9,6 +9,8 @@
 #include "modules/row.h"
 #include "shards/execution/requests/transaction.h"
 
+struct gf_hold_key;
+
 /* The commands of a request that joins a round or a group. */
 struct gf_commands {
     const struct gf_queued *items;
@@ -20,12 +22,30 @@ struct gf_commands {
 /* gf_commands_init - `commands` must not move. It lasts until the request is packed or ends. */
 void gf_commands_init(struct gf_commands *commands, const struct gf_request *request);
 
-/* gf_queued_key_step - the words from one key to the next; beyond the last, if it has only one. */
-static inline uint32_t gf_queued_key_step(const struct gf_queued *queued)
+/* Each such command has one key, or evenly spaced keys up to its last word. So its keys need no
+ * list, which gf_keys_init would make anew for each pass over them. */
+static inline uint32_t gf_queued_keys_count(const struct gf_queued *queued)
 {
-    return gf_command_has_one_key(queued->command) ? queued->words_count
-                                                   : (uint32_t)queued->command->key_step;
+    const struct gf_command *row = queued->command;
+
+    if (gf_command_has_one_key(row))
+        return 1;
+    return (queued->words_count - (uint32_t)row->key_first) / (uint32_t)row->key_step;
 }
+
+static inline struct gf_bytes gf_queued_key(const struct gf_queued *queued, uint32_t index)
+{
+    const struct gf_command *row = queued->command;
+
+    return queued->words[(uint32_t)row->key_first + index * (uint32_t)row->key_step];
+}
+
+/* gf_commands_keys_count - of all these commands. */
+uint32_t gf_commands_keys_count(const struct gf_queued *commands, uint32_t count);
+
+/* gf_commands_locate - lists their keys in order, and returns how many they are. */
+uint32_t gf_commands_locate(const struct gf_commands *commands, const struct gf_worker *worker,
+                            struct gf_hold_key *ret_keys);
 
 /* gf_exec_request_create - takes the connection's transaction. */
 struct gf_request *gf_exec_request_create(struct gf_conn *conn, const struct gf_command *exec);

@@ -53,25 +53,19 @@ struct gf_read_node {
     struct core *cores;     /* owned */
 };
 
-static uint32_t keys_count_of(const struct gf_queued *command)
-{
-    return gf_command_has_one_key(command->command) ? 1 : command->words_count - 1;
-}
-
 struct gf_read *gf_read_create(const struct gf_queued *commands, uint32_t count)
 {
-    uint32_t keys_count = 0;
+    uint32_t keys_count = gf_commands_keys_count(commands, count);
     struct gf_read *read;
     size_t size;
 
-    for (uint32_t i = 0; i < count; i++)
-        keys_count += keys_count_of(&commands[i]);
     size = sizeof(*read) + ((keys_count + 1) & ~1u) * sizeof(struct gf_read_key);
     read = gf_alloc(GF_MEMORY_BUFFERS, size + keys_count * sizeof(*read->parts));
     *read = (struct gf_read){.parts = (void *)((char *)read + size)};
     for (const struct gf_queued *it = commands; it < commands + count; it++) {
-        for (uint32_t i = 1; i <= keys_count_of(it); i++)
-            read->keys[read->keys_count++] = (struct gf_read_key){.slot = gf_slot_of(it->words[i])};
+        for (uint32_t i = 0, end = gf_queued_keys_count(it); i < end; i++)
+            read->keys[read->keys_count++] =
+                (struct gf_read_key){.slot = gf_slot_of(gf_queued_key(it, i))};
         read->words_count += it->words_count;
         read->size += gf_words_size(it->words + 1, it->words_count - 1) +
                       (it->words_count - 1) * (sizeof(*it->words) + sizeof(*read->parts));
@@ -160,7 +154,7 @@ static void command_split(struct gf_read_round *round, struct gf_read *read,
                           const struct gf_queued *command, struct gf_read_key *keys)
 {
     uint32_t shift = round->worker->server->router.slot_shift;
-    uint32_t keys_count = keys_count_of(command), first = read->parts_count;
+    uint32_t keys_count = gf_queued_keys_count(command), first = read->parts_count;
 
     for (struct gf_read_key *key = keys; key < keys + keys_count; key++) {
         struct gf_read_part *part =
@@ -194,7 +188,7 @@ void gf_read_round_add(struct gf_read_round *round, struct gf_read *read)
     read->parts_count = 0;
     read->replies.size = 0;
     gf_commands_init(&commands, read->request);
-    for (uint32_t i = 0; i < commands.count; keys += keys_count_of(&commands.items[i++]))
+    for (uint32_t i = 0; i < commands.count; keys += gf_queued_keys_count(&commands.items[i++]))
         command_split(round, read, &commands.items[i], keys);
     read->unanswered_count = read->parts_count;
 }
@@ -387,7 +381,7 @@ static bool split_merge(struct gf_read *read, const struct gf_queued *command,
                         struct gf_reply *reply)
 {
     bool is_sum = command->command->merge == GF_MERGE_SUM;
-    uint32_t keys_count = keys_count_of(command);
+    uint32_t keys_count = gf_queued_keys_count(command);
     size_t sum = 0;
 
     for (uint32_t found = 0; found < keys_count; found += (*parts)++->keys_count) {
@@ -435,7 +429,8 @@ bool gf_read_merge(struct gf_read *read)
     GF_ASSERT(read->verdict == GF_READ_GOOD && read->unanswered_count == 0);
     gf_commands_init(&commands, request);
     gf_exec_begin_reply(request);
-    for (uint32_t i = 0; i < commands.count && fits; keys += keys_count_of(&commands.items[i++])) {
+    for (uint32_t i = 0; i < commands.count && fits;
+         keys += gf_queued_keys_count(&commands.items[i++])) {
         struct gf_reply reply;
 
         gf_caller_reply(&request->caller, &reply, &request->reply);

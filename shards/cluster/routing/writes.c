@@ -83,30 +83,7 @@ static size_t size_of(const struct gf_request *write)
     return commands.size;
 }
 
-static uint32_t keys_count_of(const struct gf_queued *commands, uint32_t count)
-{
-    uint32_t keys_count = 0;
-
-    for (const struct gf_queued *it = commands; it < commands + count; it++)
-        keys_count += gf_command_has_one_key(it->command)
-                          ? 1
-                          : (it->words_count - 1) / (uint32_t)it->command->key_step;
-    return keys_count;
-}
-
 /* ---- on the fiber ---------------------------------------------------------------------------- */
-
-/* Returns how many keys it has. */
-static uint32_t keys_locate(const struct gf_worker *worker, const struct gf_queued *command,
-                            struct gf_hold_key *ret_keys)
-{
-    uint32_t count = 0;
-
-    for (uint32_t i = (uint32_t)command->command->key_first; i < command->words_count;
-         i += gf_queued_key_step(command))
-        ret_keys[count++] = gf_hold_key_of(worker, command->words[i]);
-    return count;
-}
 
 static bool group_lock(const struct group *group, struct gf_coordinator *c)
 {
@@ -119,10 +96,9 @@ static bool group_lock(const struct group *group, struct gf_coordinator *c)
     for (struct gf_conn_writes *own = NULL; (own = member_next(group, own));) {
         for (struct gf_request *write = NULL; (write = taken_next(own, write));) {
             gf_commands_init(&commands, write);
-            for (uint32_t i = 0; i < commands.count; i++) {
+            count += gf_commands_locate(&commands, worker, keys + count);
+            for (uint32_t i = 0; i < commands.count; i++)
                 c->needs_room |= (commands.items[i].command->flags & GF_GROWS) != 0;
-                count += keys_locate(worker, &commands.items[i], keys + count);
-            }
         }
     }
     GF_ASSERT(count == group->keys_count);
@@ -141,9 +117,8 @@ static bool has_keys(const struct gf_coordinator *c, const struct gf_request *wr
 
     gf_commands_init(&commands, write);
     for (const struct gf_queued *it = commands.items; it < commands.items + commands.count; it++) {
-        for (uint32_t i = (uint32_t)it->command->key_first; i < it->words_count;
-             i += gf_queued_key_step(it)) {
-            if (!gf_coordinator_party(c, it->words[i]))
+        for (uint32_t i = 0, count = gf_queued_keys_count(it); i < count; i++) {
+            if (!gf_coordinator_party(c, gf_queued_key(it, i)))
                 return false;
         }
     }
@@ -308,7 +283,7 @@ static bool group_take(struct group *group, struct gf_conn_writes *own)
     own->last_taken = write;
     group->count++;
     gf_commands_init(&commands, write);
-    group->keys_count += keys_count_of(commands.items, commands.count);
+    group->keys_count += gf_commands_keys_count(commands.items, commands.count);
     group->size += commands.size;
     return true;
 }
@@ -397,7 +372,8 @@ bool gf_writes_take_exec(const struct gf_conn *conn)
     }
     return (transaction->flags & GF_WRITE) && has_plain_terms(conn) &&
            worker->core->now_ns >= worker->spread->writes->rest_end_ns &&
-           keys_count_of(transaction->commands, transaction->commands_count) < GROUP_KEYS_MAX &&
+           gf_commands_keys_count(transaction->commands, transaction->commands_count) <
+               GROUP_KEYS_MAX &&
            transaction->size < GROUP_SIZE_MAX;
 }
 
