@@ -47,6 +47,11 @@ class Reads(unittest.TestCase):
         self.assertTrue(replies[-1].is_error())
         self.assertEqual((self.total("spread_reads"), self.total("spread_reads_locked")), (1, 0))
 
+    def test_an_exec_that_tells_the_time_joins_no_round(self):
+        for name, *words in ("TTL",), ("PTTL",), ("HTTL", "FIELDS", 1, "a"), ("HPTTL", "FIELDS", 1, "a"):
+            self.execute(*((name, key, *words) for key in KEYS))
+            self.assertEqual(self.total("spread_reads"), 0, name)
+
     def test_fields_that_expire_together_are_seen_together(self):
         keys = [self.cluster.key_on(node, "timed") for node in self.cluster]
         for _ in range(20):

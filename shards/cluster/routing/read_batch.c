@@ -69,16 +69,24 @@ bool gf_read_batch_takes(const struct gf_command *command)
            !command->find_keys && !command->finds_more && command->run;
 }
 
+/* Like TTL or SRANDMEMBER. The tips are those of Redis, which has none for HTTL. But a read with a
+ * block of FIELDS asks for their times. */
+static bool may_vary(const struct gf_command *command)
+{
+    const char *tip = command->tips ? strstr(command->tips, "nondeterministic_output") : NULL;
+    const char *token = command->args_count > 1 ? command->args[1].token : NULL;
+
+    return (tip && strstr(tip, "nondeterministic_output_order") != tip) ||
+           (token && strcmp(token, "FIELDS") == 0);
+}
+
 bool gf_read_batch_takes_one(const struct gf_command *command)
 {
     uint32_t others = GF_WRITE | GF_MAY_REPLICATE | GF_HOME | GF_ALL_KEYS | GF_CURSOR;
-    const char *tip = command->tips ? strstr(command->tips, "nondeterministic_output") : NULL;
 
     return gf_command_has_one_key(command) && command->key_first == 1 &&
            (command->flags & (GF_READ | others)) == GF_READ && command->run &&
-           !command->finds_more && !gf_command_is_strict(command) &&
-           !strstr(command->name, "TTL") &&
-           (!tip || strstr(tip, "nondeterministic_output_order") == tip);
+           !command->finds_more && !gf_command_is_strict(command) && !may_vary(command);
 }
 
 /* ---- parsing --------------------------------------------------------------------------------- */
