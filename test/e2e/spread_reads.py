@@ -71,6 +71,29 @@ class Reads(unittest.TestCase):
             self.assertEqual(len(replies[0].value), size)
             self.assertEqual(self.total("spread_reads_locked"), count)
 
+    def calls(self, name):
+        return sum(int(info(node, "commandstats").get(f"cmdstat_{name}", "calls=0").split(",")[0][6:])
+                   for node in self.cluster)
+
+    def test_a_read_that_takes_locks_counts_once(self):
+        self.client.pipeline([("SADD", "long", *range(9000)), ("SET", "large", "x" * 200_000),
+                              ("SET", "huge", "x" * 1_100_000)])
+        for first in [("SMEMBERS", "long")], [("GET", "large")] * 4, [("GET", "huge")]:
+            for node in self.cluster:
+                node.call("CONFIG", "RESETSTAT")
+            commands = [*first, *(("GET", key) for key in KEYS * 5), ("MGET", *KEYS, "none"),
+                        ("EXISTS", *KEYS), ("LLEN", KEYS[0])]
+            replies = self.execute(*commands)
+            self.assertEqual([plain(it) for it in replies[len(first):-1]],
+                             [*VALUES * 5, [*VALUES, None], 60])
+            self.assertEqual(self.total("spread_reads_locked"), 1)
+            self.assertEqual((self.total("keyspace_hits"), self.total("keyspace_misses")),
+                             (len(first) + 7 * 60 + 1, 1))
+            self.assertEqual(self.total("total_error_replies"), 1)
+            for name in "GET", "SMEMBERS", "LLEN":
+                self.assertEqual(self.calls(name.lower()), sum(it[0] == name for it in commands), name)
+            self.assertEqual((self.calls("multi"), self.calls("exec")), (1, 1))
+
     def test_writes_in_the_pipeline_keep_their_places(self):
         requests, expected, values = [], [], dict(zip(KEYS, VALUES))
         for i in range(200):

@@ -190,8 +190,11 @@ static void split_merge(struct gf_coordinator *c, const struct gf_call *call, st
 
 void gf_calls_split(struct gf_coordinator *c, const struct gf_call *calls, uint32_t count)
 {
-    struct split *splits = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*splits));
+    struct split *splits;
 
+    if (count == 0)
+        return;
+    splits = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*splits));
     for (uint32_t i = 0; i < count; i++)
         splits[i] = split_send(c, &calls[i]);
     (void)gf_coordinator_await(c);

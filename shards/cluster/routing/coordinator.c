@@ -68,11 +68,13 @@ struct gf_party *gf_coordinator_party(const struct gf_coordinator *c, struct gf_
     return found ? c->round.parties[found->declared_by] : NULL;
 }
 
-static uint32_t mode_of(const struct gf_worker *worker, const struct gf_call *call)
+static uint32_t mode_of(const struct gf_coordinator *c, const struct gf_call *call)
 {
+    const struct gf_worker *worker = c->batch->hold.worker;
     bool is_probe = call->is_probe && gf_view_has_version(&worker->view, GF_CALL_PROBE_VERSION);
 
     return call->caller.resp | (is_probe ? GF_CALL_PROBE : 0u) |
+           (is_probe && c->repeats ? GF_CALL_COUNTED : 0u) |
            (gf_caller_walks_one_core(&call->caller, call->command) ? GF_CALL_ONE_CORE : 0u);
 }
 
@@ -89,7 +91,7 @@ struct gf_chain *gf_coordinator_send_head(struct gf_coordinator *c, struct gf_pa
     gf_resp_put_header(out, '*', 3 + words_count);
     gf_resp_put_word(out, call->in_script ? GF_BYTES("@script-call") : GF_BYTES("@call"));
     gf_resp_put_number(out, call->caller.db);
-    gf_resp_put_number(out, mode_of(c->batch->hold.worker, call));
+    gf_resp_put_number(out, mode_of(c, call));
     c->has_written |= (call->command->flags & GF_WRITE) != 0;
     c->is_admitted |=
         (call->command->flags & GF_WRITE) && !gf_command_is_strict_read(call->command);

@@ -22,6 +22,7 @@ struct gf_coordinator {
     bool has_all;
     bool has_token;
     bool only_reads; /* that is known from the start */
+    bool repeats;    /* its probes are calls that a round of reads has counted */
     bool has_written;
     bool is_admitted; /* ... by more than a strict read: it is not refused for room any more */
     bool needs_room;  /* its next locks are refused above maxmemory */

@@ -12,7 +12,7 @@
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/requests/transaction_run.h"
 #include "shards/execution/requests/words.h"
-#include "shards/execution/scripts/hold.h"
+#include "shards/execution/scripts/call.h"
 #include "shards/worker.h"
 
 static struct gf_transaction *transaction_of(const struct gf_request *request)
@@ -73,6 +73,24 @@ void gf_exec_begin_reply(struct gf_request *request)
         return;
     gf_reply_init(&reply, &request->reply, request->caller.resp);
     gf_reply_array(&reply, transaction_of(request)->commands_count);
+}
+
+uint32_t gf_exec_make_calls(struct gf_request *request, struct gf_call *ret_calls)
+{
+    struct gf_commands commands;
+
+    gf_commands_init(&commands, request);
+    gf_exec_begin_reply(request);
+    for (uint32_t i = 0; i < commands.count; i++) {
+        ret_calls[i] = (struct gf_call){
+            .command = commands.items[i].command,
+            .words = commands.items[i].words,
+            .words_count = commands.items[i].words_count,
+            .caller = request->caller,
+            .reply = &request->reply,
+        };
+    }
+    return commands.count;
 }
 
 static void transaction_drop(struct gf_worker *worker, struct gf_request *request)

@@ -9,6 +9,7 @@
 #include "modules/row.h"
 #include "shards/execution/requests/transaction.h"
 
+struct gf_call;
 struct gf_hold_key;
 
 /* The commands of a request that joins a round or a group. */
@@ -58,6 +59,10 @@ struct gf_request *gf_exec_request_create(struct gf_conn *conn, const struct gf_
 void gf_exec_begin_reply(struct gf_request *request);
 void gf_exec_end(struct gf_worker *worker, struct gf_request *request);
 void gf_exec_pack(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_exec_make_calls - one for each command of any request, whose reply it begins. Returns how
+ * many. */
+uint32_t gf_exec_make_calls(struct gf_request *request, struct gf_call *ret_calls);
 
 /* gf_exec_report_packed - another node has answered it. */
 void gf_exec_report_packed(const struct gf_worker *worker, const struct gf_request *request);

@@ -230,13 +230,14 @@ static bool reply_may_grow(struct gf_reply_budget *budget, size_t size)
     return size <= REPLY_SIZE_MAX;
 }
 
-/* Returns false: the reply is of no use.
+/* Returns GOOD, or why there is no reply. A long command counts only when a transaction runs it.
  *
  * look_ms    the time of a run that is only a look; otherwise 0
  */
-static bool part_run(struct reading *r, const struct part *part, uint64_t look_ms,
-                     struct gf_reply_budget *budget)
+static enum gf_read_verdict part_run(struct reading *r, const struct part *part, uint64_t look_ms,
+                                     struct gf_reply_budget *budget)
 {
+    const struct gf_lookups lookups = r->worker->key_counts.lookups;
     struct gf_reply reply;
     const struct gf_caller caller = {.db = part->db,
                                      .resp = part->flags & GF_READ_RESP3 ? 3 : 2,
@@ -255,8 +256,14 @@ static bool part_run(struct reading *r, const struct part *part, uint64_t look_m
     gf_caller_reply(&caller, &reply, &budget->chain);
     gf_run_command(r->worker, &run);
     gf_request_wait_for(r->request, run.position);
-    return (run.failure == GF_MSG_NONE || part->has_one_key) && !run.postponed &&
-           !gf_chain_is_cut(&budget->chain);
+    if (run.postponed) {
+        r->worker->key_counts.lookups = lookups;
+        return GF_READ_REFUSED;
+    }
+    if ((run.failure == GF_MSG_NONE || part->has_one_key) && !gf_chain_is_cut(&budget->chain))
+        return GF_READ_GOOD;
+    return gf_view_has_version(&r->worker->view, GF_READ_DROPPED_VERSION) ? GF_READ_DROPPED
+                                                                          : GF_READ_REFUSED;
 }
 
 static void part_look(struct reading *r, const struct part *part, uint64_t time_ms,
@@ -264,7 +271,7 @@ static void part_look(struct reading *r, const struct part *part, uint64_t time_
 {
     struct gf_reply_budget reply = {.allows = reply_may_grow};
 
-    if (part_run(r, part, time_ms, &reply))
+    if (part_run(r, part, time_ms, &reply) == GF_READ_GOOD)
         gf_buf_take_chain(ret_reply, &reply.chain);
     gf_chain_clear(&reply.chain);
 }
@@ -309,11 +316,13 @@ static void part_answer(struct reading *r, const struct part *part)
 
     gf_chain_init_inside(&reply.chain, (struct gf_chunk *)(void *)inside, REPLY_INSIDE);
     if (verdict == GF_READ_GOOD) {
-        verdict = part_is_unchanged(r, part) ? GF_READ_GOOD : GF_READ_CHANGED;
-        if ((verdict == GF_READ_GOOD || !(part->flags & GF_READ_REPEATED)) &&
-            !part_run(r, part, 0, &reply))
-            verdict = GF_READ_REFUSED;
-        else if (part->lock_us > 0)
+        bool is_unchanged = part_is_unchanged(r, part);
+
+        if (is_unchanged || !(part->flags & GF_READ_REPEATED))
+            verdict = part_run(r, part, 0, &reply);
+        if (verdict == GF_READ_GOOD && !is_unchanged)
+            verdict = GF_READ_CHANGED;
+        if (verdict < GF_READ_REFUSED && part->lock_us > 0)
             gf_read_locks_take(r->worker, r->partitions + part->first, r->hashes + part->first,
                                part->keys_count, part->lock_us);
     }

@@ -25,6 +25,7 @@ struct gf_worker;
 #define GF_READ_WORDS_MAX 16384u /* of one read; a batch has at most twice as many */
 
 #define GF_READ_ONE_KEY_VERSION 4 /* of the cluster; since then, a part may have one key */
+#define GF_READ_DROPPED_VERSION 4
 
 /* A moment on one core. A batch brings one that its sender has heard from there. */
 struct gf_read_mark {
@@ -46,8 +47,9 @@ enum gf_read_verdict {
     GF_READ_PUT_OFF, /* the parts before it have filled the answer */
     GF_READ_HELD,    /* a writer holds a key */
     GF_READ_CHANGED, /* a key has changed since the mark */
-    GF_READ_REFUSED, /* a key is not served here, or cold; the reply is too long, or the error of a
-                        split read */
+    GF_READ_REFUSED, /* a key is not served here, or cold; or the command is long */
+    GF_READ_DROPPED, /* it has run, but its reply is too long, or the error of a split read; since
+                        version 4, and REFUSED before */
 };
 
 /* gf_read_batch_takes - the command is a split read, and all its arguments are keys.

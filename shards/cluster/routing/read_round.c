@@ -81,6 +81,12 @@ void gf_read_destroy(struct gf_read *read)
     gf_free(GF_MEMORY_BUFFERS, read);
 }
 
+bool gf_read_is_counted(const struct gf_read *read, uint32_t key_index)
+{
+    GF_ASSERT(read->parts_count > 0);
+    return read->parts[read->keys[key_index].part].is_counted;
+}
+
 /* ---- splitting ------------------------------------------------------------------------------- */
 
 /* Each life of a node counts its stamps from zero. */
@@ -183,7 +189,7 @@ void gf_read_round_add(struct gf_read_round *round, struct gf_read *read)
     if (!round->nodes)
         round->nodes = gf_alloc_zero(GF_MEMORY_OTHER, (OWN_NODE + 1) * sizeof(*round->nodes));
     for (uint32_t i = 0; read->parts_count > 0 && i < read->keys_count; i++)
-        read->keys[i].is_counted = read->parts[read->keys[i].part].is_counted;
+        read->keys[i].is_counted = gf_read_is_counted(read, i);
     read->verdict = GF_READ_GOOD;
     read->parts_count = 0;
     read->replies.size = 0;
@@ -211,7 +217,7 @@ static void mark_hear(const struct gf_read_trip *trip, struct gf_loader *loader)
 static enum gf_read_verdict part_take(struct gf_read_part *part, struct gf_loader *loader,
                                       bool is_first)
 {
-    enum gf_read_verdict verdict = (enum gf_read_verdict)gf_load_up_to(loader, GF_READ_REFUSED);
+    enum gf_read_verdict verdict = (enum gf_read_verdict)gf_load_up_to(loader, GF_READ_DROPPED);
     struct gf_buf *replies = &part->read->replies;
 
     part->at = replies->size;
@@ -236,7 +242,8 @@ static void trip_end(void *owner, struct gf_bytes answer)
 
         next = part->next;
         is_first = is_first && next && next->read == read;
-        part->is_counted |= verdict == GF_READ_GOOD || verdict == GF_READ_CHANGED;
+        part->is_counted |=
+            verdict == GF_READ_GOOD || verdict == GF_READ_CHANGED || verdict == GF_READ_DROPPED;
         read->verdict = verdict > read->verdict ? verdict : read->verdict;
         if (--read->unanswered_count == 0)
             trip->round->back(read);

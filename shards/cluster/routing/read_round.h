@@ -61,5 +61,8 @@ void gf_read_round_add(struct gf_read_round *round, struct gf_read *read);
 void gf_read_round_send(struct gf_read_round *round);
 void gf_read_round_deinit(struct gf_read_round *round);
 
+/* gf_read_is_counted - after an attempt: its owner has run the part of this key, then or before. */
+bool gf_read_is_counted(const struct gf_read *read, uint32_t key_index);
+
 /* gf_read_merge - writes the reply of a GOOD read. false: that of a part does not fit. */
 bool gf_read_merge(struct gf_read *read);

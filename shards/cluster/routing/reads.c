@@ -5,11 +5,14 @@
 #include "core/multicast.h"
 #include "shards/base/partitions/keys.h"
 #include "shards/base/partitions/slot.h"
+#include "shards/cluster/routing/calls.h"
 #include "shards/cluster/routing/exec.h"
 #include "shards/cluster/routing/forward.h"
 #include "shards/cluster/routing/linger.h"
+#include "shards/cluster/routing/locks.h"
 #include "shards/cluster/routing/read_round.h"
 #include "shards/cluster/routing/state.h"
+#include "shards/execution/requests/merge.h"
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
 
@@ -19,6 +22,7 @@
 #define ROUND_WORDS_MAX 4096u     /* then further reads wait for the next turn */
 #define WORDS_SIZE_MAX (1u << 20) /* bytes of one connection's reads, and of a round */
 #define CONTENDED_WINDOW_MIN 16u  /* so many reads still share the attempts at a hot key */
+#define CALLS_MAX 256u            /* of a transaction, in one round trip */
 #define SET_BITS 2048u
 
 _Static_assert(ROUND_WORDS_MAX <= GF_READ_WORDS_MAX, "one more read fits into each batch");
@@ -38,6 +42,7 @@ struct gf_conn_reads {
     uint32_t window;    /* the limit of sent_count */
     uint32_t out_count; /* of the sent ones, without a verdict */
     bool has_failed;    /* the first has: no more are sent until all are back */
+    bool is_locking;    /* ... and it runs as a transaction */
     size_t size;        /* bytes of their words */
     struct slot_set read;
     struct slot_set others; /* of the other requests that have started beside them */
@@ -129,29 +134,125 @@ static void send_done(struct gf_op *op, int result)
     gf_read_round_send(&reads->round);
 }
 
+/* ---- as a transaction, on its fiber ---------------------------------------------------------- */
+
+/* A split read of which only some keys are counted runs as two commands. The second is a probe. */
+static void halves_call(struct gf_coordinator *c, const struct gf_read *read, uint32_t first_key,
+                        const struct gf_call *call)
+{
+    uint32_t keys_count = call->words_count - 1;
+    struct gf_bytes *words = gf_alloc(GF_MEMORY_OTHER, sizeof(*words) * 2 * call->words_count);
+    uint32_t *key_halves = gf_alloc(GF_MEMORY_OTHER, keys_count * sizeof(*key_halves));
+    struct gf_bytes *starts[] = {words, words + call->words_count};
+    struct gf_chain chains[2] = {0};
+    struct gf_chain *replies[] = {&chains[0], &chains[1]};
+    struct gf_call halves[] = {*call, *call};
+    struct gf_reply reply;
+
+    for (uint32_t i = 0; i < 2; i++) {
+        starts[i][0] = call->words[0];
+        halves[i].words = starts[i];
+        halves[i].words_count = 1;
+        halves[i].is_probe = i == 1;
+        halves[i].reply = replies[i];
+    }
+    for (uint32_t i = 0; i < keys_count; i++) {
+        uint32_t half = key_halves[i] = gf_read_is_counted(read, first_key + i);
+
+        starts[half][halves[half].words_count++] = call->words[1 + i];
+    }
+    gf_calls_split(c, halves, 2);
+    gf_caller_reply(&call->caller, &reply, call->reply);
+    if (c->failure == GF_TXN_GO)
+        gf_merge(&reply, &(struct gf_merge_input){.kind = call->command->merge,
+                                                  .replies = replies,
+                                                  .replies_count = 2,
+                                                  .key_parts = key_halves,
+                                                  .keys_count = keys_count});
+    gf_chain_clear(&chains[0]);
+    gf_chain_clear(&chains[1]);
+    gf_free(GF_MEMORY_OTHER, key_halves);
+    gf_free(GF_MEMORY_OTHER, words);
+}
+
+static void commands_call(struct gf_coordinator *c, const struct gf_read *read,
+                          const struct gf_commands *commands)
+{
+    struct gf_call *calls = gf_alloc(GF_MEMORY_OTHER, commands->count * sizeof(*calls));
+    uint32_t sent_count = 0, first_key = 0;
+
+    gf_exec_make_calls(read->request, calls);
+    for (uint32_t i = 0; i < commands->count; i++) {
+        uint32_t keys_count = gf_queued_keys_count(&commands->items[i]), counted = 0;
+
+        for (uint32_t key = first_key; key < first_key + keys_count; key++)
+            counted += gf_read_is_counted(read, key);
+        calls[i].is_probe = counted == keys_count;
+        if (counted > 0 && counted < keys_count) {
+            gf_calls_split(c, calls + sent_count, i - sent_count);
+            halves_call(c, read, first_key, &calls[i]);
+            sent_count = i + 1;
+        } else if (i + 1 == commands->count || i + 1 - sent_count == CALLS_MAX) {
+            gf_calls_split(c, calls + sent_count, i + 1 - sent_count);
+            sent_count = i + 1;
+        }
+        first_key += keys_count;
+    }
+    gf_free(GF_MEMORY_OTHER, calls);
+}
+
+/* The job's own request has no client, so a failure goes into the reply of the read. */
+static enum gf_txn_verdict locked_run(struct gf_batch *batch, struct gf_job *job)
+{
+    struct gf_worker *worker = batch->hold.worker;
+    struct gf_read *read = job->owner;
+    struct gf_hold_key *keys = gf_alloc(GF_MEMORY_OTHER, read->keys_count * sizeof(*keys));
+    struct gf_coordinator *c = gf_coordinator_begin(batch, false);
+    struct gf_commands commands;
+    enum gf_txn_verdict verdict;
+
+    c->only_reads = c->repeats = true;
+    gf_commands_init(&commands, read->request);
+    if (gf_node_locks_want(c, keys, gf_commands_locate(&commands, worker, keys)))
+        commands_call(c, read, &commands);
+    gf_free(GF_MEMORY_OTHER, keys);
+    verdict = gf_coordinator_end(batch, GF_TXN_GO);
+    if (verdict != GF_TXN_GO)
+        gf_request_drop_reply(read->request);
+    if (verdict == GF_TXN_RESTART)
+        return verdict;
+    if (verdict != GF_TXN_GO)
+        gf_request_refuse(worker, read->request, gf_txn_verdict_message(verdict));
+    return GF_TXN_GO;
+}
+
 /* ---- verdicts -------------------------------------------------------------------------------- */
 
-static struct gf_request *read_end(struct gf_conn_reads *own, struct gf_read *read)
+static void read_answer(struct gf_conn_reads *own, struct gf_read *read)
 {
     struct gf_request *request = read->request;
 
     own->size -= read->size;
     gf_list_remove(&read->link);
     gf_read_destroy(read);
-    return request;
+    request->state = GF_REQUEST_DONE;
+    gf_exec_end(own->remote->worker, request);
+    gf_request_home(own->remote->worker, request);
 }
 
-/* The connection's other reads follow the first, so that they keep their order. */
-static void reads_give_up(struct gf_conn_reads *own)
+/* Sends more reads, or frees `own`. */
+static void reads_go_on(struct gf_conn_reads *own)
 {
-    struct gf_read *read;
+    struct gf_remote *remote = own->remote;
 
-    gf_list_splice_back(&own->sent, &own->unsent);
-    while ((read = first_of(&own->sent))) {
-        own->remote->worker->counters.spread_reads_locked += read->request->conn != NULL;
-        gf_forward_bounce(own->remote, read_end(own, read), 1);
-    }
-    gf_forward_resend(own->remote);
+    send_soon(own);
+    if (!gf_list_empty(&own->sent) || !gf_list_empty(&own->unsent))
+        return;
+    GF_ASSERT(own->out_count == 0 && gf_link_is_free(&own->link));
+    gf_free(GF_MEMORY_OTHER, own);
+    remote->worker->spread->reads->linger.active_count--;
+    remote->reads = NULL;
+    gf_remote_tidy(remote);
 }
 
 /* An attempt with read locks brings the marks against which the next one is checked. */
@@ -185,55 +286,80 @@ static void reads_repeat(struct gf_conn_reads *own, enum gf_read_verdict why)
     own->has_failed = false;
 }
 
-static void first_failed(struct gf_conn_reads *own, const struct gf_read *first)
+/* The reads behind it must take effect later, so their attempt is void. */
+static void locked_ended(void *owner)
+{
+    struct gf_read *read = owner;
+    struct gf_conn_reads *own = read->owner;
+
+    GF_ASSERT(own->is_locking && read == first_of(&own->sent));
+    if (gf_chain_empty(&read->request->reply)) /* the job has not run */
+        gf_request_refuse(own->remote->worker, read->request, GF_MSG_SCRIPT_NO_STACK);
+    read_answer(own, read);
+    own->is_locking = false;
+    reads_repeat(own, GF_READ_PUT_OFF);
+    reads_go_on(own);
+}
+
+/* Like a batch, the job speaks for no client: its steps would let the reply to a bulk write of the
+ * same pipeline leave early (clients/bulk.h). It may end within this call, and free `own`. */
+static void locked_start(struct gf_conn_reads *own, struct gf_read *read)
+{
+    struct gf_worker *worker = own->remote->worker;
+    struct gf_job *job = gf_spread_job_aside(read->request->conn, locked_run, locked_ended, read);
+
+    GF_ASSERT(own->has_failed && own->out_count == 0 && !own->is_locking);
+    own->is_locking = true;
+    worker->counters.spread_reads_locked++;
+    job->request->caller.client = 0;
+    gf_request_retire(worker, job->request);
+    gf_request_start(worker, job->request);
+}
+
+static void first_failed(struct gf_conn_reads *own, struct gf_read *first)
 {
     own->has_failed = true;
     if (!gf_link_is_free(&own->link))
         gf_list_remove(&own->link);
     if (own->out_count > 0)
         return;
-    if (first->verdict == GF_READ_REFUSED || first->failures_count + 1 >= ATTEMPTS_MAX ||
-        !first->request->conn)
-        reads_give_up(own);
-    else
+    if (!first->request->conn) { /* nobody gets their replies */
+        gf_list_splice_back(&own->sent, &own->unsent);
+        while ((first = first_of(&own->sent)))
+            read_answer(own, first);
+        reads_go_on(own);
+    } else if (first->verdict >= GF_READ_REFUSED || first->failures_count + 1 >= ATTEMPTS_MAX) {
+        locked_start(own, first);
+    } else {
         reads_repeat(own, first->verdict);
+        reads_go_on(own);
+    }
 }
 
 static void read_back(struct gf_read *read)
 {
     struct gf_conn_reads *own = read->owner;
-    struct gf_remote *remote = own->remote;
-    struct gf_linger *linger = &remote->worker->spread->reads->linger;
 
     own->out_count--;
-    gf_linger_measure(linger, read->sent_ns);
+    gf_linger_measure(&own->remote->worker->spread->reads->linger, read->sent_ns);
     while ((read = first_of(&own->sent)) && read->unanswered_count == 0) {
         if (read->verdict == GF_READ_GOOD && !gf_read_merge(read))
             read->verdict = GF_READ_REFUSED;
         if (read->verdict != GF_READ_GOOD) {
             first_failed(own, read);
-            break;
+            return;
         }
         own->sent_count--;
         own->window += own->window < UINT32_MAX;
-        read->request->state = GF_REQUEST_DONE;
-        gf_exec_end(remote->worker, read->request);
-        gf_request_home(remote->worker, read_end(own, read));
+        read_answer(own, read);
     }
-    send_soon(own);
-    if (!gf_list_empty(&own->sent) || !gf_list_empty(&own->unsent))
-        return;
-    GF_ASSERT(own->out_count == 0 && gf_link_is_free(&own->link));
-    gf_free(GF_MEMORY_OTHER, own);
-    linger->active_count--;
-    remote->reads = NULL;
-    gf_remote_tidy(remote);
+    reads_go_on(own);
 }
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
 /* A batch speaks for no client. So an owner could not record who caches a key, or give an import
- * its own clock. A circuit brings the reads that have given up. */
+ * its own clock. A circuit brings the requests that have bounced. */
 static bool has_plain_terms(const struct gf_conn *conn)
 {
     return !conn->session.is_circuit && !conn->tracking && !conn->session.imports;
@@ -313,7 +439,7 @@ bool gf_reads_let_pass(struct gf_conn *conn, const struct gf_command *command,
                        const struct gf_bytes *words, uint32_t count)
 {
     struct gf_conn_reads *own = conn->remote->reads;
-    bool is_apart = true;
+    bool is_apart = !own->is_locking;
     struct gf_keys keys;
 
     gf_keys_init(&keys, command, words, count);

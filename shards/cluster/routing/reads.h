@@ -11,7 +11,8 @@
  * answer adds one. So the repeated work is linear in the length of a pipeline.
  *
  * Failure: from its third attempt on, a read keeps writers off its keys (read_locks.h). One that
- * still fails, or is refused, becomes a transaction, by the way of a bounced request (forward.h).
+ * still fails, or is refused, becomes a transaction. That runs all its commands, and counts those
+ * that no attempt has counted. No request of the connection starts meanwhile.
  *
  * On close: batches that are under way come back, and no further attempt follows.
  */

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "core/histogram.h"
 #include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "modules/row.h"
@@ -82,6 +83,20 @@ static bool keys_are_held(const struct step *step, const struct gf_call *call)
     return are_held;
 }
 
+/* The door books a probe as a call. Nobody has seen that yet: the fiber has not paused since. */
+static void call_uncount(struct gf_worker *worker, const struct gf_call *call)
+{
+    struct gf_command_stats *stats = gf_worker_stats_of(worker, call->command);
+
+    if (call->duration_ns == 0) /* it was refused */
+        return;
+    GF_ASSERT(stats->calls > 0);
+    stats->calls--;
+    worker->counters.commands_processed--;
+    if (worker->settings.latency_tracking)
+        gf_histogram_add(stats->histogram, call->duration_ns, UINT64_MAX); /* -1 */
+}
+
 static bool call_step(const struct step *step)
 {
     struct gf_call call = {.words = step->words + CALL_HEAD,
@@ -94,7 +109,7 @@ static bool call_step(const struct step *step)
 
     if (step->count <= CALL_HEAD ||
         !number_of(step->words[1], step->worker->settings.databases - 1, &db) ||
-        !number_of(step->words[2], GF_CALL_RESP_MASK | GF_CALL_PROBE | GF_CALL_ONE_CORE, &mode) ||
+        !number_of(step->words[2], 2 * GF_CALL_COUNTED - 1, &mode) ||
         (mode & GF_CALL_RESP_MASK) < 2)
         return false;
     call.caller =
@@ -117,6 +132,8 @@ static bool call_step(const struct step *step)
         (void)answer_with(step, "@0\r\n");
     if (writes)
         gf_undo_after(step->undo);
+    else if (mode & GF_CALL_COUNTED)
+        call_uncount(step->worker, &call);
     return true;
 }
 

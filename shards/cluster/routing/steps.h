@@ -42,6 +42,7 @@ struct gf_undo;
 enum gf_call_flag {
     GF_CALL_PROBE = 4,    /* since version 4 */
     GF_CALL_ONE_CORE = 8, /* only to the coordinator's own node */
+    GF_CALL_COUNTED = 16, /* with PROBE: a round of reads has counted the command itself, too */
 };
 
 #define GF_CALL_RESP_MASK 3u

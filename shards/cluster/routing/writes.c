@@ -125,25 +125,6 @@ static bool has_keys(const struct gf_coordinator *c, const struct gf_request *wr
     return true;
 }
 
-/* Returns how many calls the write makes. */
-static uint32_t calls_make(struct gf_request *write, struct gf_call *ret_calls)
-{
-    struct gf_commands commands;
-
-    gf_commands_init(&commands, write);
-    gf_exec_begin_reply(write);
-    for (uint32_t i = 0; i < commands.count; i++) {
-        ret_calls[i] = (struct gf_call){
-            .command = commands.items[i].command,
-            .words = commands.items[i].words,
-            .words_count = commands.items[i].words_count,
-            .caller = write->caller,
-            .reply = &write->reply,
-        };
-    }
-    return commands.count;
-}
-
 /* Returns how many commands have run. Each has a key. */
 static uint32_t group_call(const struct group *group, struct gf_coordinator *c)
 {
@@ -154,10 +135,9 @@ static uint32_t group_call(const struct group *group, struct gf_coordinator *c)
         struct gf_request *write = NULL;
 
         for (; (write = taken_next(own, write)) && has_keys(c, write); own->ran_count++)
-            count += calls_make(write, calls + count);
+            count += gf_exec_make_calls(write, calls + count);
     }
-    if (count > 0)
-        gf_calls_split(c, calls, count);
+    gf_calls_split(c, calls, count);
     gf_free(GF_MEMORY_OTHER, calls);
     return count;
 }
