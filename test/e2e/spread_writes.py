@@ -71,6 +71,24 @@ class Groups(unittest.TestCase):
 
         self.assertTrue(eventually(is_shared, 20))
 
+    def test_writes_to_large_values_share_their_steps_too(self):
+        clients = [self.enterContext(self.home.client(60)) for _ in range(40)]
+        large = self.keys[1]
+        self.first.call("RPUSH", large, *[b"x" * 1000] * 200)
+
+        def is_shared():
+            before = int(info(self.cluster[1], "stats")["total_writes_processed"])
+            length = plain(self.first.call("LLEN", large))
+            with self.one_turn():
+                for i, client in enumerate(clients):
+                    for request in ("MULTI",), ("RPUSH", large, i), ("INCR", self.keys[i % 2 * 2]), ("EXEC",):
+                        client.send(*request)
+            lengths = [plain([client.read() for _ in range(4)][-1])[0] for client in clients]
+            self.assertEqual(sorted(lengths), list(range(length + 1, length + 41)))
+            return int(info(self.cluster[1], "stats")["total_writes_processed"]) - before < 40
+
+        self.assertTrue(eventually(is_shared, 20))
+
     def test_an_exec_has_reads_split_commands_and_errors_in_their_places(self):
         a, b, c = self.keys
         replies = self.first.pipeline([("MULTI",), mset([a, b], 1), ("INCR", b), ("LLEN", a),
@@ -154,6 +172,38 @@ class LostNode(unittest.TestCase):
             return has_run
 
         self.assertTrue(eventually(step, 60))
+
+    def test_a_write_keeps_its_large_value_when_the_node_of_another_is_lost(self):
+        with Spread(election_ms=4000, copies_count=1) as cluster:
+            cluster.wait_settled()
+            home = cluster.map_leader()
+            lost, other = (node for node in cluster if node is not home)
+            doomed = [cluster.key_on(node) for node in (home, lost)]
+            near, large = (cluster.key_on(node, "second") for node in (home, other))
+            first, second = (self.enterContext(home.client(60)) for _ in range(2))
+            first.call("DEL", *doomed, large)   # the relays are connected
+            second.call("RPUSH", large, *[b"x" * 1000] * 200)
+            second.pipeline([("MULTI",), ("INCR", near), ("RPUSH", large, "x")])
+            lost.pause()
+            home.pause()   # so that both join one group
+            first.send(*mset(doomed, "x"))
+            second.send("EXEC")
+            home.resume()
+
+            def step():
+                """`lost` grants its locks, and is paused before it gets its call."""
+                home.call("PING")
+                home.pause()
+                lost.resume()
+                lost.call("PING")
+                lost.call("PING")
+                lost.pause()
+                home.resume()
+                return eventually(lambda: "cmdstat_mset" in info(home, "commandstats"), 0.3)
+
+            self.assertTrue(eventually(step, 60))
+            lost.kill()
+            self.assertEqual(plain(second.read()), [1, 201])
 
     def test_no_command_runs_behind_a_dropped_write_of_a_client_without_replies(self):
         with Spread(election_ms=3000, copies_count=1) as cluster:

@@ -550,6 +550,7 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
     gf_undo_deinit(&c->own_undo);
     gf_round_deinit(&c->round);
     gf_touched_deinit(&c->keys);
+    gf_touched_deinit(&c->large);
     gf_free(GF_MEMORY_OTHER, (void *)c->holders);
     gf_free(GF_MEMORY_OTHER, c);
     batch->coordinator = NULL;

@@ -15,6 +15,7 @@ struct gf_coordinator {
     struct gf_round_of_nodes round;
     uint64_t id;
     struct gf_touched keys;    /* that it has; `declared_by` is the index of the party */
+    struct gf_touched large;   /* with `asks_large`: those without an undo record (steps.h) */
     struct gf_party *own;      /* stands for the job's own hold; NULL if that takes no keys */
     struct gf_undo own_undo;   /* of what that hold writes once the transaction has begun */
     struct gf_party **holders; /* with copies: by partition, the party that has used it; owned */
@@ -26,6 +27,7 @@ struct gf_coordinator {
     bool has_written;
     bool is_admitted; /* ... by more than a strict read: it is not refused for room any more */
     bool needs_room;  /* its next locks are refused above maxmemory */
+    bool asks_large;
     enum gf_txn_verdict failure; /* GO: none */
     uint64_t patience_ns;        /* for its first locks, if it has a limit of its own; or 0 */
     uint64_t busy_ns;            /* when it last said that its script is busy */

@@ -83,7 +83,8 @@ static void lock_send(struct gf_coordinator *c, struct gf_party *party, enum gf_
                                 (c->has_token ? GF_STEP_HAS_TOKEN : 0) |
                                 (has_keys(c) ? GF_STEP_HAS_KEYS : 0) |
                                 (c->only_reads ? GF_STEP_ONLY_READS : 0) |
-                                (c->needs_room ? GF_STEP_NEEDS_ROOM : 0));
+                                (c->needs_room ? GF_STEP_NEEDS_ROOM : 0) |
+                                (c->asks_large ? GF_STEP_ASKS_LARGE : 0));
     gf_resp_put_chain(out, &party->wanted);
     party->has_granted &= party->has_begun;
     party->has_time &= party->has_begun;
@@ -93,13 +94,24 @@ static void lock_send(struct gf_coordinator *c, struct gf_party *party, enum gf_
         gf_round_probe(&c->round);
 }
 
+static void large_note(struct gf_coordinator *c, struct gf_bytes hashes)
+{
+    struct gf_loader loader = gf_loader_of(hashes);
+
+    while (gf_loader_left(&loader) > 0)
+        gf_touched_add(&c->large, gf_load_u64(&loader), 1);
+}
+
 static enum answer answer_take(struct gf_coordinator *c, struct gf_party *party)
 {
     struct gf_bytes reply = gf_party_reply(party);
-    int64_t verdict = gf_resp_number(reply);
+    bool has_hashes = c->asks_large && gf_resp_is(reply, '$');
+    int64_t verdict = has_hashes ? GF_TXN_GO : gf_resp_number(reply);
 
     party->is_asked = false;
-    if (!gf_resp_is(reply, ':') || verdict < 0 || verdict > GF_TXN_NO_MEMORY)
+    if (has_hashes)
+        large_note(c, gf_resp_body(reply));
+    else if (!gf_resp_is(reply, ':') || verdict < 0 || verdict > GF_TXN_NO_MEMORY)
         return BOUNCED;
     party->has_granted |= verdict == GF_TXN_GO;
     if (verdict == GF_TXN_GO || verdict == GF_TXN_RESTART)
@@ -331,8 +343,9 @@ static bool grants_take(struct gf_coordinator *c, const struct wish *wish)
         struct gf_party *party = c->round.parties[at];
         struct gf_bytes reply = gf_party_reply(party);
         struct gf_bytes digits = gf_resp_is(reply, '$') ? gf_resp_body(reply) : GF_BYTES("");
+        size_t used = 0;
 
-        for (uint32_t i = 0, used = 0; i < wish->count; i++) {
+        for (uint32_t i = 0; i < wish->count; i++) {
             if (wish->parties[i] != party)
                 continue;
             if (used == digits.size)
@@ -342,6 +355,7 @@ static bool grants_take(struct gf_coordinator *c, const struct wish *wish)
             key_note(c, wish->keys[i], party);
             party->has_granted = true;
         }
+        large_note(c, (struct gf_bytes){digits.data + used, digits.size - used});
     }
     return true;
 }

@@ -182,17 +182,22 @@ static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct
 static void lock_answer(struct gf_node_participant *p, const struct lock *lock,
                         enum gf_txn_verdict verdict)
 {
-    if (lock->mode != GF_LOCK_EACH || verdict != GF_TXN_GO) {
+    bool has_digits = lock->mode == GF_LOCK_EACH, asks_large = lock->flags & GF_STEP_ASKS_LARGE;
+    struct gf_chain text = {0};
+
+    if (verdict != GF_TXN_GO || (!has_digits && !asks_large)) {
         gf_resp_put_header(&p->answer, ':', verdict);
         return;
     }
-    gf_resp_put_header(&p->answer, '$', lock->count);
-    for (uint32_t i = 0; i < lock->count; i++) {
+    for (uint32_t i = 0; has_digits && i < lock->count; i++) {
         bool is_granted = gf_touched_find(&p->batch->hold.touched, lock->keys[i].hash);
 
-        gf_chain_append(&p->answer, is_granted ? GF_BYTES("1") : GF_BYTES("0"));
+        *gf_chain_reserve(&text, 1) = is_granted ? '1' : '0';
+        gf_chain_commit(&text, 1);
     }
-    gf_chain_append(&p->answer, GF_BYTES("\r\n"));
+    if (asks_large)
+        gf_undo_list_large(&p->undo, lock->keys, lock->count, &text);
+    gf_resp_put_chain(&p->answer, &text);
 }
 
 /* Until @time says otherwise, its time is that of its first keys. */

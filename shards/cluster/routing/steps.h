@@ -19,6 +19,9 @@
  *   @indexed 1                         "+OK" at once; queries wait for that write from now on
  *   @abort                             "+OK"; it undoes its writes, and ends
  *
+ * With GF_STEP_ASKS_LARGE, a granted @lock answers a string. Behind the digits of GF_LOCK_EACH, if
+ * any, it has the hashes of the *large* keys: those whose values would get no undo record.
+ *
  * A participant answers a bounce if its node does not serve the keys now, or has lost its lease.
  * Unlike that of a command, such a bounce says nothing about later steps.
  *
@@ -63,7 +66,10 @@ enum gf_step_flag {
     GF_STEP_HAS_TOKEN = 1u << 2,   /* in a cycle, the others are to give up first */
     GF_STEP_HAS_KEYS = 1u << 3,    /* on any node */
     GF_STEP_ONLY_READS = 1u << 4,  /* so reads without locks may pass it */
+    GF_STEP_ASKS_LARGE = 1u << 5,  /* see above; since version 4 */
 };
+
+#define GF_STEP_ASKS_LARGE_VERSION 4
 
 /* The value that a participant is sending in pieces; zeroed: none. */
 struct gf_step_tap {

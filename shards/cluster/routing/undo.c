@@ -82,12 +82,67 @@ static void records_unlist(struct gf_undo *undo)
     }
 }
 
-static bool has_room(const struct gf_undo *undo, size_t size, bool may_lose)
+/* kept_size  bytes of the records so far */
+static bool has_room(const struct gf_worker *worker, size_t kept_size, size_t size, bool may_lose)
 {
-    const struct gf_worker *worker = undo->batch->hold.worker;
+    return size + (may_lose ? kept_size : 0) <= GF_UNDO_SIZE_MAX &&
+           (!worker->cold || size + kept_size <= gf_page_in_limit(worker, false));
+}
 
-    return size + (may_lose ? undo->size : 0) <= GF_UNDO_SIZE_MAX &&
-           (!worker->cold || size + undo->size <= gf_page_in_limit(worker, false));
+/* Of its values in all databases. A lock has only the hash, and a keyspace begins with its table. */
+static size_t values_size(const struct gf_worker *worker, struct gf_hold_key key)
+{
+    struct gf_keyspace *const *databases = worker->partitions[key.partition]->databases;
+    size_t size = 0;
+
+    for (uint32_t db = 0; db < worker->settings.databases; db++) {
+        const struct gf_table *table = (const void *)databases[db];
+        struct gf_table_place place;
+        const struct gf_object *object = table ? gf_table_find_hash(table, key.hash, &place) : NULL;
+
+        if (object)
+            size += gf_parcel_memory(&(struct gf_parcel_place){.keyspace = databases[db]}, object);
+    }
+    return size;
+}
+
+/* The partition in a lock is only its sender's word. */
+static bool is_held(const struct gf_hold *hold, struct gf_hold_key key)
+{
+    return hold->uses[key.partition].is_listed && gf_touched_find(&hold->touched, key.hash);
+}
+
+static void keys_prefetch(const struct gf_hold *hold, const struct gf_hold_key *keys,
+                          uint32_t count,
+                          void (*prefetch)(const struct gf_keyspace *keyspace, uint64_t hash))
+{
+    for (const struct gf_hold_key *key = keys; key < keys + count; key++) {
+        const struct gf_keyspace *keyspace =
+            hold->uses[key->partition].is_listed
+                ? hold->worker->partitions[key->partition]->databases[0]
+                : NULL;
+
+        if (keyspace)
+            prefetch(keyspace, key->hash);
+    }
+}
+
+void gf_undo_list_large(const struct gf_undo *undo, const struct gf_hold_key *keys, uint32_t count,
+                        struct gf_chain *hashes)
+{
+    const struct gf_hold *hold = &undo->batch->hold;
+    size_t kept_size = undo->size;
+
+    keys_prefetch(hold, keys, count, gf_keyspace_prefetch_bucket);
+    keys_prefetch(hold, keys, count, gf_keyspace_prefetch_object);
+    for (uint32_t i = 0; i < count; i++) {
+        size_t size = is_held(hold, keys[i]) ? values_size(hold->worker, keys[i]) : 0;
+
+        if (has_room(hold->worker, kept_size, size, false))
+            kept_size += size;
+        else
+            gf_save_u64(&(struct gf_saver){.chain = hashes}, keys[i].hash);
+    }
 }
 
 /* NULL: the key has a record already. */
@@ -127,7 +182,7 @@ static void value_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, b
     object = old_find(hold->worker, place);
     record->had_value = object != NULL;
     record->size = object ? gf_parcel_memory(&place, object) : 0;
-    if (object && !has_room(undo, record->size, may_lose))
+    if (object && !has_room(hold->worker, undo->size, record->size, may_lose))
         return;
     if (object && gf_object_is_stub(object)) {
         if (!gf_batch_page_in(undo->batch, db, key))

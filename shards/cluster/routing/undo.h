@@ -23,6 +23,7 @@
 struct gf_batch;
 struct gf_call;
 struct gf_hold;
+struct gf_hold_key;
 
 #define GF_UNDO_SIZE_MAX (64u << 10) /* bytes of memory */
 
@@ -42,6 +43,11 @@ void gf_undo_deinit(struct gf_undo *undo);
 void gf_undo_before_call(struct gf_undo *undo, const struct gf_call *call);
 void gf_undo_before_key(struct gf_undo *undo, uint32_t db, struct gf_bytes key);
 void gf_undo_after(struct gf_undo *undo);
+
+/* gf_undo_list_large - appends the hashes of those keys whose values, in any database, would get no
+ * record if all were written. It passes over keys that the hold lacks. */
+void gf_undo_list_large(const struct gf_undo *undo, const struct gf_hold_key *keys, uint32_t count,
+                        struct gf_chain *hashes);
 
 /* gf_undo_has_changes - a key has changed, or a whole database. */
 bool gf_undo_has_changes(const struct gf_undo *undo);

@@ -9,6 +9,7 @@
 #include "shards/cluster/routing/linger.h"
 #include "shards/cluster/routing/locks.h"
 #include "shards/cluster/routing/state.h"
+#include "shards/cluster/routing/steps.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
@@ -29,6 +30,7 @@ struct gf_conn_writes {
     struct gf_request *last;
     size_t size;             /* bytes of their words */
     uint32_t refusals_count; /* of the first */
+    bool changes_large;      /* the first was left out of a group for that */
 
     /* In a group. */
     struct gf_request *last_taken;
@@ -40,10 +42,15 @@ struct gf_writes {
     struct gf_linger linger;
     struct gf_list fresh;
     struct gf_list contended;
+    struct gf_list large;
     uint64_t rest_end_ns; /* a group has lost its patience, so no write joins one until then */
 };
 
 enum outcome { ABORTED, COMMITTED, REFUSED /* no write had all its keys */, UNKNOWN };
+
+struct node_set {
+    uint64_t words[GF_NODES_MAX / 64];
+};
 
 struct group {
     struct gf_writes *writes;
@@ -51,7 +58,9 @@ struct group {
     uint32_t count; /* of writes */
     uint32_t keys_count;
     size_t size;
-    bool waits; /* for its locks */
+    bool waits;    /* for its locks */
+    bool is_alike; /* each write has keys on all of `nodes`, and on no other */
+    struct node_set nodes;
     enum outcome outcome;
     uint64_t left_ns;
 };
@@ -85,6 +94,13 @@ static size_t size_of(const struct gf_request *write)
 
 /* ---- on the fiber ---------------------------------------------------------------------------- */
 
+/* An abort would evict a large value, and may be due to a node that only another write uses. */
+static bool must_spare_large(const struct group *group, const struct gf_worker *worker)
+{
+    return group->count > 1 && !group->is_alike && !worker->layout.has_copies &&
+           gf_view_has_version(&worker->view, GF_STEP_ASKS_LARGE_VERSION);
+}
+
 static bool group_lock(const struct group *group, struct gf_coordinator *c)
 {
     struct gf_worker *worker = c->batch->hold.worker;
@@ -102,6 +118,7 @@ static bool group_lock(const struct group *group, struct gf_coordinator *c)
         }
     }
     GF_ASSERT(count == group->keys_count);
+    c->asks_large = must_spare_large(group, worker);
     c->patience_ns = gf_directory_timeouts_ns(worker, 1) / PATIENCE_PART;
     is_locked = group->waits || group->count == 1 ? gf_node_locks_want(c, keys, count)
                                                   : gf_node_locks_try_each(c, keys, count);
@@ -125,6 +142,24 @@ static bool has_keys(const struct gf_coordinator *c, const struct gf_request *wr
     return true;
 }
 
+static bool changes_large(const struct gf_coordinator *c, const struct gf_request *write)
+{
+    struct gf_commands commands;
+
+    if (c->large.count == 0)
+        return false;
+    gf_commands_init(&commands, write);
+    for (const struct gf_queued *it = commands.items; it < commands.items + commands.count; it++) {
+        for (uint32_t i = 0; (it->command->flags & GF_WRITE) && i < gf_queued_keys_count(it); i++) {
+            struct gf_hold_key key = gf_hold_key_of(c->batch->hold.worker, gf_queued_key(it, i));
+
+            if (gf_touched_find(&c->large, key.hash))
+                return true;
+        }
+    }
+    return false;
+}
+
 /* Returns how many commands have run. Each has a key. */
 static uint32_t group_call(const struct group *group, struct gf_coordinator *c)
 {
@@ -132,10 +167,12 @@ static uint32_t group_call(const struct group *group, struct gf_coordinator *c)
     uint32_t count = 0;
 
     for (struct gf_conn_writes *own = NULL; (own = member_next(group, own));) {
-        struct gf_request *write = NULL;
-
-        for (; (write = taken_next(own, write)) && has_keys(c, write); own->ran_count++)
+        for (struct gf_request *write = NULL; (write = taken_next(own, write)); own->ran_count++) {
+            own->changes_large = changes_large(c, write);
+            if (own->changes_large || !has_keys(c, write))
+                break;
             count += gf_exec_make_calls(write, calls + count);
+        }
     }
     gf_calls_split(c, calls, count);
     gf_free(GF_MEMORY_OTHER, calls);
@@ -211,10 +248,11 @@ static void member_answer(struct gf_conn_writes *own, enum outcome outcome)
 
 static void member_queue(struct gf_writes *writes, struct gf_conn_writes *own)
 {
+    struct gf_list *due = own->refusals_count < REFUSALS_MAX ? &writes->fresh : &writes->contended;
+
     GF_ASSERT(own->ran_count == 0);
     own->last_taken = NULL;
-    gf_list_push_back(own->refusals_count < REFUSALS_MAX ? &writes->fresh : &writes->contended,
-                      &own->link);
+    gf_list_push_back(own->changes_large ? &writes->large : due, &own->link);
     gf_linger_join(&writes->linger);
 }
 
@@ -251,14 +289,51 @@ static void group_ended(void *owner)
 
 /* ---- forming groups -------------------------------------------------------------------------- */
 
-/* Returns false: the group is full, or the connection has no further write. */
+static struct node_set nodes_of(const struct gf_worker *worker, const struct gf_request *write)
+{
+    struct gf_hold_key keys[GROUP_KEYS_MAX];
+    struct node_set set = {0};
+    struct gf_commands commands;
+
+    gf_commands_init(&commands, write);
+    GF_ASSERT(gf_commands_keys_count(commands.items, commands.count) <= GROUP_KEYS_MAX);
+    for (uint32_t i = 0, count = gf_commands_locate(&commands, worker, keys); i < count; i++) {
+        uint16_t node = worker->directory->map.partitions[keys[i].partition].owner;
+
+        if (node != GF_NO_NODE)
+            set.words[node / 64] |= UINT64_C(1) << node % 64;
+    }
+    return set;
+}
+
+static bool group_is_full(const struct group *group)
+{
+    bool has_copies = group->writes->linger.worker->layout.has_copies;
+
+    return group->keys_count >= (has_copies ? LOGGED_KEYS_MAX : GROUP_KEYS_MAX) ||
+           group->size >= GROUP_SIZE_MAX;
+}
+
+/* The first write sets the nodes of a group whose writes are alike. */
+static bool group_admits(struct group *group, const struct gf_request *write)
+{
+    struct node_set nodes;
+
+    if (!group->is_alike)
+        return true;
+    nodes = nodes_of(group->writes->linger.worker, write);
+    if (group->count == 0)
+        group->nodes = nodes;
+    return memcmp(&nodes, &group->nodes, sizeof(nodes)) == 0;
+}
+
+/* Returns false: the group is full, or the connection has no further write for it. */
 static bool group_take(struct group *group, struct gf_conn_writes *own)
 {
     struct gf_request *write = own->last_taken ? own->last_taken->together : own->first;
-    uint32_t keys_max = own->conn->worker->layout.has_copies ? LOGGED_KEYS_MAX : GROUP_KEYS_MAX;
     struct gf_commands commands;
 
-    if (!write || group->keys_count >= keys_max || group->size >= GROUP_SIZE_MAX)
+    if (!write || group_is_full(group) || !group_admits(group, write))
         return false;
     own->last_taken = write;
     group->count++;
@@ -276,11 +351,19 @@ static void group_start(struct gf_writes *writes, struct gf_list *due)
     struct gf_conn_writes *own;
     struct gf_job *job;
 
-    *group = (struct group){
-        .writes = writes, .waits = due == &writes->contended, .left_ns = worker->core->now_ns};
+    *group = (struct group){.writes = writes,
+                            .waits = due != &writes->fresh,
+                            .is_alike = due == &writes->large,
+                            .left_ns = worker->core->now_ns};
     gf_list_init(&group->members);
-    while ((own = member_of(gf_list_peek_front(due))) && group_take(group, own))
-        gf_list_push_back(&group->members, gf_list_pop_front(due));
+    for (struct gf_link *link = gf_list_peek_front(due), *next; link && !group_is_full(group);
+         link = next) {
+        next = gf_list_next(due, link);
+        if (!group_take(group, member_of(link)))
+            continue;
+        gf_list_remove(link);
+        gf_list_push_back(&group->members, link);
+    }
     for (bool has_grown = true; has_grown;) {
         has_grown = false;
         for (own = NULL; (own = member_next(group, own));)
@@ -295,15 +378,16 @@ static void group_start(struct gf_writes *writes, struct gf_list *due)
 static void leave_done(struct gf_op *op, int result)
 {
     struct gf_writes *writes = gf_container(op, struct gf_writes, linger.leave);
+    struct gf_list *lists[] = {&writes->large, &writes->contended, &writes->fresh};
 
     (void)result; /* always GF_OK */
     gf_linger_reset(&writes->linger);
-    if (!gf_list_empty(&writes->contended))
-        group_start(writes, &writes->contended);
-    if (!gf_list_empty(&writes->fresh))
-        group_start(writes, &writes->fresh);
-    if (!gf_list_empty(&writes->contended) || !gf_list_empty(&writes->fresh))
-        gf_linger_end(&writes->linger);
+    for (size_t i = 0; i < GF_COUNT(lists); i++) {
+        if (!gf_list_empty(lists[i]))
+            group_start(writes, lists[i]);
+        if (!gf_list_empty(lists[i]))
+            gf_linger_end(&writes->linger);
+    }
 }
 
 /* ---- requests -------------------------------------------------------------------------------- */
@@ -401,6 +485,7 @@ void gf_writes_start(struct gf_worker *worker)
     *writes = (struct gf_writes){.linger = {.worker = worker, .leave.done = leave_done}};
     gf_list_init(&writes->fresh);
     gf_list_init(&writes->contended);
+    gf_list_init(&writes->large);
     worker->spread->writes = writes;
 }
 

@@ -5,12 +5,15 @@
  * theirs. The others join the next group. Writes that were refused twice form groups of their own,
  * which wait for their locks.
  *
+ * Large values: in a cache, an abort evicts a changed value that has no undo record (undo.h). So a
+ * write that would change one is left out, too. It joins a group whose writes all use the same
+ * nodes, and which therefore fails only with a node that the write needs.
+ *
  * Order: a connection is in one group at a time, with its first writes. Only further such writes
  * start while it has some.
  *
  * Failure: after an abort, each write becomes a transaction of its own, by the way of a bounced
- * request (forward.h). So none gets the error of another, although a cache may have evicted a value
- * in the abort (undo.h). If the outcome is unknown, all clients
+ * request (forward.h). So none gets the error of another. If the outcome is unknown, all clients
  * whose writes have run are disconnected.
  *
  * On close: the writes still run.
