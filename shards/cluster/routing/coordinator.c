@@ -62,8 +62,8 @@ void gf_coordinator_use(struct gf_coordinator *c, uint32_t partition, struct gf_
 
 struct gf_party *gf_coordinator_party(const struct gf_coordinator *c, struct gf_bytes key)
 {
-    struct gf_hold_key place = gf_hold_key_of(c->batch->hold.worker, key);
-    const struct gf_touched_key *found = gf_touched_find(&c->keys, place.hash);
+    uint64_t hash = gf_keyspace_hash(c->batch->hold.worker->server->hash_seed, key);
+    const struct gf_touched_key *found = gf_touched_find(&c->keys, hash);
 
     return found ? c->round.parties[found->declared_by] : NULL;
 }

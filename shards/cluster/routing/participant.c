@@ -318,28 +318,28 @@ static bool step_run(struct gf_node_participant *p)
 
     GF_ASSERT(p->state & TAKES_STEPS);
     GF_ASSERT(p->batch->hold.txn.is_prepared == (p->state == PREPARED));
-    if (!gf_bytes_is(name, "@piece"))
+    if (!gf_step_is(name, "@piece"))
         gf_step_tap_close(&p->tap);
-    if (gf_bytes_is(name, "@commit"))
+    if (gf_step_is(name, "@commit"))
         return commit_step(p);
-    if (p->state == PREPARED && !gf_bytes_is(name, "@abort"))
+    if (p->state == PREPARED && !gf_step_is(name, "@abort"))
         return false;
-    if (gf_bytes_is(name, "@lock"))
+    if (gf_step_is(name, "@lock"))
         return lock_step(p);
-    if (p->state == LOCKING && !gf_bytes_is(name, "@abort") && !gf_bytes_is(name, "@busy"))
+    if (p->state == LOCKING && !gf_step_is(name, "@abort") && !gf_step_is(name, "@busy"))
         state_change(p, LOCKING, RUNNING);
-    if (gf_bytes_is(name, "@abort")) {
+    if (gf_step_is(name, "@abort")) {
         writes_undo(p, TAKES_STEPS);
         gf_chain_append(&p->answer, GF_BYTES("+OK\r\n"));
     } else if (!still_serves(p)) {
         gf_chain_append(&p->answer, GF_BYTES("@0\r\n"));
-    } else if (gf_bytes_is(name, "@prepare")) {
+    } else if (gf_step_is(name, "@prepare")) {
         return prepare_step(p);
-    } else if (gf_bytes_is(name, "@piece")) {
+    } else if (gf_step_is(name, "@piece")) {
         return gf_step_piece(p->batch, &p->tap, p->words, p->words_count, &p->answer);
-    } else if (gf_bytes_is(name, "@check")) {
+    } else if (gf_step_is(name, "@check")) {
         gf_chain_append(&p->answer, GF_BYTES("+OK\r\n"));
-    } else if (gf_bytes_is(name, "@watched") && p->words_count == 2) {
+    } else if (gf_step_is(name, "@watched") && p->words_count == 2) {
         gf_resp_put_header(&p->answer, ':', gf_watches_hold(p->conn, p->words[1], &p->batch->hold));
     } else {
         return gf_step_run(p->batch, &p->undo, p->words, p->words_count, &p->answer);
@@ -456,7 +456,7 @@ static bool answer_may_wait(const struct gf_node_participant *p)
 static bool step_is_held(const struct gf_node_participant *p)
 {
     return gf_cut_holds(p->batch->hold.worker) &&
-           (p->state == PREPARED || gf_bytes_is(p->words[0], "@prepare"));
+           (p->state == PREPARED || gf_step_is(p->words[0], "@prepare"));
 }
 
 static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job *job)
@@ -522,7 +522,7 @@ void gf_node_participant_step(struct gf_conn *conn, const struct gf_bytes *words
         gf_list_init(&p->queue);
     }
     queue_push(p, words, count);
-    p->holds_conn = !gf_bytes_is(words[0], "@call") || p->queued_size > QUEUE_SIZE_MAX;
+    p->holds_conn = !gf_step_is(words[0], "@call") || p->queued_size > QUEUE_SIZE_MAX;
     if (p->holds_conn)
         gf_conn_hold(conn);
     if (is_new)

@@ -101,7 +101,7 @@ static bool call_step(const struct step *step)
 {
     struct gf_call call = {.words = step->words + CALL_HEAD,
                            .words_count = step->count - CALL_HEAD,
-                           .in_script = gf_bytes_is(step->words[0], "@script-call"),
+                           .in_script = gf_step_is(step->words[0], "@script-call"),
                            .reply = step->answer};
     const struct gf_command *container;
     uint64_t db, mode;
@@ -348,13 +348,13 @@ bool gf_step_run(struct gf_batch *batch, struct gf_undo *undo, const struct gf_b
 {
     struct step step = {batch, batch->hold.worker, undo, words, count, answer};
 
-    if (gf_bytes_is(words[0], "@call") || gf_bytes_is(words[0], "@script-call"))
+    if (gf_step_is(words[0], "@call") || gf_step_is(words[0], "@script-call"))
         return call_step(&step);
-    if (gf_bytes_is(words[0], "@get"))
+    if (gf_step_is(words[0], "@get"))
         return get_step(&step);
-    if (gf_bytes_is(words[0], "@room"))
+    if (gf_step_is(words[0], "@room"))
         return room_step(&step);
-    if (gf_bytes_is(words[0], "@busy"))
+    if (gf_step_is(words[0], "@busy"))
         return busy_step(&step);
-    return gf_bytes_is(words[0], "@put") && put_step(&step);
+    return gf_step_is(words[0], "@put") && put_step(&step);
 }

@@ -32,6 +32,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "core/buf.h"
 #include "modules/keyspace/pieces.h"
@@ -70,6 +71,12 @@ enum gf_step_flag {
 };
 
 #define GF_STEP_ASKS_LARGE_VERSION 4
+
+/* gf_step_is - by its first word. Unlike the name of a command, that has only one spelling. */
+static inline bool gf_step_is(struct gf_bytes word, const char *name)
+{
+    return word.size == strlen(name) && memcmp(word.data, name, strlen(name)) == 0;
+}
 
 /* The value that a participant is sending in pieces; zeroed: none. */
 struct gf_step_tap {

@@ -20,6 +20,8 @@
 #include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
 
+#define PARCEL_INSIDE 1024u /* bytes of a parcel that need no chunk */
+
 enum kind {
     KEY,
     FEED,  /* a key's hint for one feed */
@@ -174,7 +176,8 @@ static void value_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, b
     struct gf_hold *hold = &undo->batch->hold;
     struct gf_parcel_place place = gf_undo_place_of(hold, db, key);
     struct gf_undo_record *record = key_record_add(undo, db, key);
-    struct gf_chain parcel = {0};
+    _Alignas(struct gf_chunk) char inside[sizeof(struct gf_chunk) + PARCEL_INSIDE];
+    struct gf_chain parcel;
     const struct gf_object *object;
 
     if (!record)
@@ -190,6 +193,7 @@ static void value_keep(struct gf_undo *undo, uint32_t db, struct gf_bytes key, b
         object = old_find(hold->worker, place);
         record->had_value = object != NULL; /* a cache may have lost it */
     }
+    gf_chain_init_inside(&parcel, (struct gf_chunk *)(void *)inside, PARCEL_INSIDE);
     gf_parcel_save(&parcel, &place, object);
     gf_buf_take_chain(&record->parcel, &parcel);
     undo->size += record->parcel.size;
