@@ -5,7 +5,6 @@
 #include "shards/worker.h"
 
 #define COUNT_MIN 3u
-#define COUNT_MAX 32u   /* more would save little, and leave the other nodes idle */
 #define ROUND_PART 100u /* of an election timeout; a longer round counts as that */
 #define SMOOTHING 8u    /* the weight of the past against one sample */
 
@@ -23,11 +22,11 @@ static void timer_fired(struct gf_timer *timer)
     gf_linger_end(linger);
 }
 
-void gf_linger_join(struct gf_linger *linger)
+void gf_linger_join(struct gf_linger *linger, uint32_t count_max)
 {
     GF_ASSERT(linger->active_count > 0);
     if (linger->usual_count < linger->active_count)
-        linger->usual_count = linger->active_count < COUNT_MAX ? linger->active_count : COUNT_MAX;
+        linger->usual_count = linger->active_count < count_max ? linger->active_count : count_max;
     if (++linger->ready_count >= linger->usual_count || linger->usual_count < COUNT_MIN) {
         gf_linger_end(linger);
     } else if (gf_timer_is_idle(&linger->timer)) {

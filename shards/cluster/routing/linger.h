@@ -10,6 +10,8 @@
 
 struct gf_worker;
 
+#define GF_LINGER_COUNT_MAX 32u /* as a rule, more would save little, and leave other nodes idle */
+
 /* Zeroed at first, but for the first two. */
 struct gf_linger {
     struct gf_worker *worker;
@@ -21,8 +23,9 @@ struct gf_linger {
     struct gf_timer timer;
 };
 
-/* gf_linger_join - one more connection has commands for the next round. */
-void gf_linger_join(struct gf_linger *linger);
+/* gf_linger_join - one more connection has commands for the next round, which waits for at most
+ * `count_max` of them. */
+void gf_linger_join(struct gf_linger *linger, uint32_t count_max);
 
 /* gf_linger_end - the next round waits no longer. */
 void gf_linger_end(struct gf_linger *linger);

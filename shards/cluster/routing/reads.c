@@ -90,7 +90,7 @@ static void send_soon(struct gf_conn_reads *own)
     if (first_of(&own->unsent)->parts_count > 0)
         gf_linger_end(&reads->linger);
     else
-        gf_linger_join(&reads->linger);
+        gf_linger_join(&reads->linger, GF_LINGER_COUNT_MAX);
 }
 
 /* Only the first read of a round is never put off. Behind a pipeline of large replies, a connection

@@ -91,7 +91,7 @@ static bool has_room(const struct gf_worker *worker, size_t kept_size, size_t si
            (!worker->cold || size + kept_size <= gf_page_in_limit(worker, false));
 }
 
-/* Of its values in all databases. A lock has only the hash, and a keyspace begins with its table. */
+/* In all databases. A lock has only the hash, and a keyspace begins with its table. */
 static size_t values_size(const struct gf_worker *worker, struct gf_hold_key key)
 {
     struct gf_keyspace *const *databases = worker->partitions[key.partition]->databases;

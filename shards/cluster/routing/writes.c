@@ -14,11 +14,12 @@
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
 
-#define GROUP_KEYS_MAX 256u         /* then it is full; larger groups meet in too many keys */
+#define WRITE_KEYS_MAX 256u  /* a larger write would rarely find all its keys free */
+#define GROUP_KEYS_MAX 1024u /* then it is full; a larger group keeps its locks for too long */
 #define GROUP_SIZE_MAX (128u << 10) /* the same, in bytes of words */
 #define LOGGED_KEYS_MAX 96u /* with copies, where the entry of each partition names all others */
 #define QUEUE_SIZE_MAX (1u << 20) /* bytes of one connection's words */
-#define REFUSALS_MAX 2u
+#define REFUSALS_MAX 4u  /* a group that waits is small, and needs a round trip for each node */
 #define PATIENCE_PART 4u /* of an election timeout, for the locks of one node */
 
 /* The unanswered writes of one connection. */
@@ -246,14 +247,17 @@ static void member_answer(struct gf_conn_writes *own, enum outcome outcome)
     own->refusals_count += outcome == REFUSED ? REFUSALS_MAX : is_refused;
 }
 
+/* A group costs each core of a node several hops, whatever it carries. So it waits for more
+ * connections than a round of reads, unless copies keep it small. */
 static void member_queue(struct gf_writes *writes, struct gf_conn_writes *own)
 {
+    bool has_copies = writes->linger.worker->layout.has_copies;
     struct gf_list *due = own->refusals_count < REFUSALS_MAX ? &writes->fresh : &writes->contended;
 
     GF_ASSERT(own->ran_count == 0);
     own->last_taken = NULL;
     gf_list_push_back(own->changes_large ? &writes->large : due, &own->link);
-    gf_linger_join(&writes->linger);
+    gf_linger_join(&writes->linger, (has_copies ? 1 : 2) * GF_LINGER_COUNT_MAX);
 }
 
 static void member_destroy(struct gf_writes *writes, struct gf_conn_writes *own)
@@ -291,12 +295,12 @@ static void group_ended(void *owner)
 
 static struct node_set nodes_of(const struct gf_worker *worker, const struct gf_request *write)
 {
-    struct gf_hold_key keys[GROUP_KEYS_MAX];
+    struct gf_hold_key keys[WRITE_KEYS_MAX];
     struct node_set set = {0};
     struct gf_commands commands;
 
     gf_commands_init(&commands, write);
-    GF_ASSERT(gf_commands_keys_count(commands.items, commands.count) <= GROUP_KEYS_MAX);
+    GF_ASSERT(gf_commands_keys_count(commands.items, commands.count) <= WRITE_KEYS_MAX);
     for (uint32_t i = 0, count = gf_commands_locate(&commands, worker, keys); i < count; i++) {
         uint16_t node = worker->directory->map.partitions[keys[i].partition].owner;
 
@@ -415,7 +419,7 @@ bool gf_writes_take(const struct gf_conn *conn, const struct gf_command *command
 
     return is_split_write(command) && has_plain_terms(conn) &&
            worker->core->now_ns >= worker->spread->writes->rest_end_ns &&
-           count / (uint32_t)command->key_step < GROUP_KEYS_MAX &&
+           count / (uint32_t)command->key_step < WRITE_KEYS_MAX &&
            gf_words_size(words, count) < GROUP_SIZE_MAX;
 }
 
@@ -437,7 +441,7 @@ bool gf_writes_take_exec(const struct gf_conn *conn)
     return (transaction->flags & GF_WRITE) && has_plain_terms(conn) &&
            worker->core->now_ns >= worker->spread->writes->rest_end_ns &&
            gf_commands_keys_count(transaction->commands, transaction->commands_count) <
-               GROUP_KEYS_MAX &&
+               WRITE_KEYS_MAX &&
            transaction->size < GROUP_SIZE_MAX;
 }
 

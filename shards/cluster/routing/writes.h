@@ -2,8 +2,8 @@
  * form groups (linger.h), and each group is one transaction.
  *
  * Happy path: the group locks those of its keys that are free, and runs the writes that have all of
- * theirs. The others join the next group. Writes that were refused twice form groups of their own,
- * which wait for their locks.
+ * theirs. The others join the next group. Writes that were refused four times form groups of their
+ * own, which wait for their locks.
  *
  * Large values: in a cache, an abort evicts a changed value that has no undo record (undo.h). So a
  * write that would change one is left out, too. It joins a group whose writes all use the same
