@@ -33,7 +33,7 @@ struct leg {
     uint32_t replies_count; /* that the first has had */
 };
 
-/* It is packed by the time it is sent or bounces (exec.h). */
+/* It is packed by the time it is sent (exec.h). */
 static bool is_exec(const struct gf_request *request)
 {
     return request->command->traits & GF_RUNS_TRANSACTION;
@@ -239,12 +239,6 @@ void gf_forward_to_self(struct gf_remote *remote, const struct gf_conn *conn,
     gf_forward_bar(remote);
 }
 
-void gf_forward_resend(struct gf_remote *remote)
-{
-    if (remote->bounced != 0 && gf_list_empty(&remote->legs))
-        bounced_send(remote);
-}
-
 /* ---- replies --------------------------------------------------------------------------------- */
 
 static void request_answer(struct gf_worker *worker, struct gf_request *request,
@@ -261,11 +255,10 @@ static void request_answer(struct gf_worker *worker, struct gf_request *request,
 }
 
 /* A circuit's own requests bounce back to the connection that has sent them here. */
-void gf_forward_bounce(struct gf_remote *remote, struct gf_request *request, uint64_t version)
+static void request_bounce(struct gf_remote *remote, struct gf_request *request, uint64_t version)
 {
     char text[GF_BOUNCE_TEXT_MAX];
 
-    gf_exec_pack(remote->worker, request);
     if (request->conn && !request->conn->session.is_circuit) {
         request->state = GF_REQUEST_WAITING;
         remote->bounced = version > remote->bounced ? version : remote->bounced;
@@ -294,7 +287,8 @@ static void leg_destroy(struct leg *leg)
 
     gf_list_remove(&leg->link);
     gf_free(GF_MEMORY_OTHER, leg);
-    gf_forward_resend(remote);
+    if (remote->bounced != 0 && gf_list_empty(&remote->legs))
+        bounced_send(remote);
     gf_remote_tidy(remote);
 }
 
@@ -305,8 +299,8 @@ static void leg_replied(void *owner, struct gf_bytes reply)
     if (++leg->replies_count < leg->first->replies_count)
         return; /* OK and QUEUED */
     if (gf_resp_is(reply, GF_RESP_BOUNCE))
-        gf_forward_bounce(leg->remote, leg_pop(leg),
-                          gf_resp_number(reply) > 1 ? (uint64_t)gf_resp_number(reply) : 1);
+        request_bounce(leg->remote, leg_pop(leg),
+                       gf_resp_number(reply) > 1 ? (uint64_t)gf_resp_number(reply) : 1);
     else
         request_answer(leg->remote->worker, leg_pop(leg), reply);
     if (leg->first)
@@ -332,7 +326,7 @@ static void leg_ended(void *owner, bool may_have_run)
         request_answer(remote->worker, leg_pop(leg),
                        GF_BYTES("-CLUSTERDOWN The cluster is down\r\n"));
     while (leg->first)
-        gf_forward_bounce(remote, leg_pop(leg), 1);
+        request_bounce(remote, leg_pop(leg), 1);
     leg_destroy(leg);
 }
 

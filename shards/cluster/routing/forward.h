@@ -43,14 +43,10 @@ void gf_forward_command(struct gf_conn *conn, uint16_t node, const struct gf_com
                         const struct gf_bytes *words, uint32_t count);
 void gf_forward_exec(struct gf_conn *conn, uint16_t node, const struct gf_command *exec);
 
-/* For a request that tries another way first. gf_forward_enqueue makes it, and puts it into the
- * pipeline; an EXEC takes the connection's transaction. After gf_forward_bounce it is to go again,
- * by a map of at least this version. gf_forward_resend sends all such requests, unless others are
- * still under way. */
+/* gf_forward_enqueue - makes a request that takes another way, and puts it into the pipeline. An
+ * EXEC takes the connection's transaction. */
 struct gf_request *gf_forward_enqueue(struct gf_conn *conn, const struct gf_command *command,
                                       const struct gf_bytes *words, uint32_t count);
-void gf_forward_bounce(struct gf_remote *remote, struct gf_request *request, uint64_t version);
-void gf_forward_resend(struct gf_remote *remote);
 
 /* gf_forward_to_self - all unanswered requests of a connection, linked by `together`, go again at
  * once, like bounced ones. The connection may have closed. */
