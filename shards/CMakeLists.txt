@@ -370,7 +370,6 @@ gf_library(shards
   execution/requests/batch_answer.c
   execution/requests/batch_exec.c
   execution/requests/batch_intents.c
-  execution/requests/batch_merge.c
   execution/requests/batch_riders.c
   execution/requests/batch_run.c
   execution/requests/batch_split.c

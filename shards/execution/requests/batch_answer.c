@@ -8,6 +8,8 @@
 #include "shards/execution/requests/pipeline.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+#include "shards/execution/requests/merge.h"
+#include "shards/execution/clients/slow_event.h"
 
 static struct gf_request *request_of(struct gf_bytes result)
 {
@@ -24,7 +26,8 @@ struct gf_request *gf_batch_adopt(struct gf_worker *worker, const struct gf_requ
     return request_of(result);
 }
 
-struct gf_chain *gf_batch_out(struct gf_request *place)
+/* Where the next reply of a span goes. Its connection must exist. */
+static struct gf_chain *span_out(struct gf_request *place)
 {
     struct gf_conn *conn = place->conn;
 
@@ -70,6 +73,177 @@ request_answer(struct gf_worker *worker, struct gf_request *place, struct gf_byt
     }
 }
 
+/* ---- split commands -------------------------------------------------------------------------- */
+
+/* A split command whose parts are all back. */
+struct split {
+    const struct gf_batch_set *set;
+    const union gf_batch_slot *parts;
+    const uint8_t *key_parts;
+    uint32_t parts_count;
+    uint32_t keys_count;
+    size_t size;   /* of the results */
+    bool is_plain; /* each result is a reply, and none is an error */
+    struct gf_bytes results[GF_CORES_MAX];
+    enum gf_batch_outcome outcomes[GF_CORES_MAX];
+};
+
+static const struct gf_batched *part_of(const struct split *split, uint32_t index)
+{
+    return gf_batched_at(split->set, &split->parts[index]);
+}
+
+static void split_init(struct split *split, const struct gf_batch_set *set,
+                       const union gf_batch_slot *slot)
+{
+    GF_ASSERT(slot->core == GF_BATCH_SPLIT && slot->split.parts_count > 0);
+    split->set = set;
+    split->parts = slot + 1;
+    split->parts_count = slot->split.parts_count;
+    split->key_parts = (const uint8_t *)(split->parts + split->parts_count);
+    split->keys_count = slot->split.keys_count;
+    split->size = 0;
+    split->is_plain = true;
+    for (uint32_t i = 0; i < split->parts_count; i++) {
+        split->outcomes[i] = gf_batch_result_of(set, &split->parts[i], &split->results[i]);
+        split->size += split->results[i].size;
+        split->is_plain &= split->outcomes[i] == GF_BATCH_REPLY && split->results[i].data[0] != '-';
+    }
+}
+
+static void split_drop(struct gf_worker *worker, const struct split *split,
+                       const struct gf_request *place)
+{
+    for (uint32_t i = 0; i < split->parts_count; i++) {
+        if (split->outcomes[i] == GF_BATCH_REQUEST)
+            gf_request_release(worker, gf_batch_adopt(worker, place, split->results[i]));
+    }
+}
+
+static uint32_t words_read(const struct gf_batch_set *set, const union gf_batch_slot *slot,
+                           struct gf_bytes *ret_words)
+{
+    const uint8_t *key_parts = (const uint8_t *)(slot + 1 + slot->split.parts_count);
+    uint32_t step = (uint32_t)gf_batched_at(set, slot + 1)->command->key_step;
+    const char *next[GF_CORES_MAX];
+
+    for (uint32_t i = 0; i < slot->split.parts_count; i++) {
+        next[i] = gf_batched_words(gf_batched_at(set, slot + 1 + i));
+        ret_words[0] = gf_batch_word_next(&next[i]);
+    }
+    for (uint32_t i = 0; i < slot->split.keys_count * step; i++)
+        ret_words[1 + i] = gf_batch_word_next(&next[key_parts[i / step]]);
+    return 1 + slot->split.keys_count * step;
+}
+
+struct gf_request *gf_batch_request(struct gf_worker *worker, const struct gf_batch_set *set,
+                                    const union gf_batch_slot *slot, struct gf_request *place)
+{
+    const struct gf_batched *first = gf_batched_at(set, slot + (slot->core == GF_BATCH_SPLIT));
+    struct gf_request *request = gf_request_acquire_for(worker, &first->caller);
+    const char *next = gf_batched_words(first);
+    struct gf_bytes words[GF_BATCH_WORDS_MAX];
+    uint32_t count = 0;
+
+    if (slot->core == GF_BATCH_SPLIT)
+        count = words_read(set, slot, words);
+    while (count < first->words_count)
+        words[count++] = gf_batch_word_next(&next);
+    request->command = first->command;
+    gf_request_backdate(worker, request, place->generation);
+    gf_request_set_words(request, words, count);
+    if (place->conn)
+        gf_batch_insert(place, request);
+    return request;
+}
+
+static __attribute__((noinline)) void
+merge_long(struct gf_worker *worker, const struct split *split, struct gf_request *place)
+{
+    struct gf_request *request = gf_batch_request(worker, split->set, split->parts - 1, place);
+    struct gf_chain *replies[GF_CORES_MAX];
+    uint32_t key_parts[GF_BATCH_WORDS_MAX];
+    struct gf_merge_input input = {
+        .kind = request->command->merge,
+        .replies = replies,
+        .replies_count = split->parts_count,
+        .key_parts = key_parts,
+        .keys_count = split->keys_count,
+    };
+    struct gf_reply reply;
+
+    for (uint32_t i = 0; i < split->keys_count; i++)
+        key_parts[i] = split->key_parts[i];
+    for (uint32_t i = 0; i < split->parts_count; i++) {
+        if (split->outcomes[i] == GF_BATCH_REQUEST) {
+            struct gf_request *part = gf_batch_adopt(worker, place, split->results[i]);
+
+            replies[i] = &part->reply;
+            if (part->duration_ns > request->duration_ns)
+                request->duration_ns = part->duration_ns;
+        } else {
+            replies[i] = &gf_request_acquire(worker, place->conn)->reply;
+            gf_chain_append(replies[i], split->results[i]);
+        }
+    }
+    gf_caller_reply(&request->caller, &reply, &request->reply);
+    gf_merge(&reply, &input);
+    gf_reply_end(&reply);
+    for (uint32_t i = 0; i < split->parts_count; i++)
+        gf_request_release(worker, gf_container(replies[i], struct gf_request, reply));
+    if (reply.failed) {
+        gf_worker_stats_of(worker, request->command)->failed++;
+        gf_stats_count_error(worker, GF_MSG_NONE);
+    }
+    request->state = GF_REQUEST_DONE;
+    gf_request_home(worker, request);
+}
+
+static void merge_short(struct split *split, struct gf_chain *out)
+{
+    const struct gf_batched *first = part_of(split, 0);
+    const struct gf_merge_short input = {
+        .kind = first->command->merge,
+        .replies = split->results,
+        .replies_count = split->parts_count,
+        .key_parts = split->key_parts,
+        .keys_count = split->keys_count,
+    };
+
+    gf_merge_short(out, first->caller.resp, &input);
+}
+
+static void split_answer(struct gf_worker *worker, struct split *split, struct gf_request *place)
+{
+    if (split->is_plain &&
+        !gf_slow_event_is_large(split->size, worker->settings.commandlog_reply_larger_than))
+        merge_short(split, span_out(place));
+    else
+        merge_long(worker, split, place);
+    if (GF_UNLIKELY(worker->maxmemory.clients_limit != 0) && split->is_plain) {
+        for (uint32_t i = 0; i < split->keys_count; i++) /* the window counts keys */
+            gf_client_memory_fit_window(place->conn, split->size / split->keys_count);
+    }
+    gf_timing_ran(worker, part_of(split, 0)->command);
+    worker->counters.commands_multi++;
+}
+
+static void split_merge(struct gf_worker *worker, const struct gf_batch_set *set,
+                        const union gf_batch_slot *slot, struct gf_request *place)
+{
+    struct split split;
+
+    split_init(&split, set, slot);
+    if (place->conn) {
+        split_answer(worker, &split, place);
+        return;
+    }
+    split_drop(worker, &split, place);
+    gf_timing_ran(worker, part_of(&split, 0)->command);
+}
+
+/* ---- spans and sets -------------------------------------------------------------------------- */
+
 /* The commands whose batches are back. */
 static void span_advance(struct gf_worker *worker, const struct gf_batch_set *set,
                          struct gf_batch_span *span)
@@ -79,18 +253,18 @@ static void span_advance(struct gf_worker *worker, const struct gf_batch_set *se
     const union gf_batch_slot *end = slots + span->awaited;
     struct gf_request *place = span->place;
     struct gf_conn *conn = place->conn;
-    struct gf_chain *out = conn ? gf_batch_out(place) : NULL;
+    struct gf_chain *out = conn ? span_out(place) : NULL;
 
     for (; slot < end; slot++) {
         struct gf_bytes result;
 
         if (slot->core == GF_BATCH_SPLIT) {
-            gf_batch_merge(worker, set, slot, place);
+            split_merge(worker, set, slot, place);
             slot += gf_batch_slots_count(slot) - 1;
-            out = conn ? gf_batch_out(place) : NULL;
+            out = conn ? span_out(place) : NULL;
         } else if (GF_UNLIKELY(gf_batch_result_of(set, slot, &result) != GF_BATCH_REPLY)) {
             request_answer(worker, place, result);
-            out = conn ? gf_batch_out(place) : NULL;
+            out = conn ? span_out(place) : NULL;
         } else if (GF_LIKELY(out != NULL)) {
             gf_batch_append_reply(out, result);
             if (GF_UNLIKELY(worker->maxmemory.clients_limit != 0))
@@ -118,7 +292,8 @@ void gf_batch_span_end(struct gf_worker *worker, struct gf_batch_span *span)
 }
 
 /* A part that has left its batch is needed for the merge. Any other row answers by itself. */
-static bool slot_is_back(const struct gf_batch_set *set, const union gf_batch_slot *slot, bool is_part)
+static bool slot_is_back(const struct gf_batch_set *set, const union gf_batch_slot *slot,
+                         bool is_part)
 {
     const struct gf_core_batch *batch = set->batches[slot->core];
     struct gf_bytes result;

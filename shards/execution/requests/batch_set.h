@@ -46,8 +46,8 @@ struct gf_batched {
 };
 
 enum gf_batch_outcome {
-    GF_BATCH_REPLY,     /* the bytes are the reply */
-    GF_BATCH_REQUEST,   /* they are the address of a request, which has the reply or will get it */
+    GF_BATCH_REPLY,   /* the bytes are the reply */
+    GF_BATCH_REQUEST, /* they are the address of a request, which has the reply or will get it */
 };
 
 struct gf_batch_result {
@@ -228,15 +228,8 @@ void gf_batch_answer_early(struct gf_worker *worker, const struct gf_batch_set *
 struct gf_request *gf_batch_adopt(struct gf_worker *worker, const struct gf_request *place,
                                   struct gf_bytes result);
 
-/* gf_batch_out - where the next reply of a span goes. Its connection must exist. */
-struct gf_chain *gf_batch_out(struct gf_request *place);
-
 /* gf_batch_insert - the next reply of a span is that of `request`. */
 void gf_batch_insert(struct gf_request *place, struct gf_request *request);
-
-/* gf_batch_merge - the next reply of a span is that of a split command. */
-void gf_batch_merge(struct gf_worker *worker, const struct gf_batch_set *set,
-                    const union gf_batch_slot *slot, struct gf_request *place);
 
 /* gf_batch_request - for the command that begins at `slot`, with the words that its client has sent.
  * It is the next reply of the span, if that still has a connection. */

@@ -234,3 +234,55 @@ void gf_merge(struct gf_reply *reply, const struct gf_merge_input *input)
         gf_chain_clear(input->replies[i]);
     gf_free(GF_MEMORY_BUFFERS, parts);
 }
+
+/* ---- short replies --------------------------------------------------------------------------- */
+
+/* The size of the element at `data`; of an array only its header. */
+static inline size_t element_size(const char *data)
+{
+    const char *end = data + 1;
+    size_t number = 0;
+
+    for (; *end != '\r'; end++)
+        number = number * 10 + (size_t)(*end - '0');
+    return (size_t)(end + 2 - data) + (data[0] == '$' && data[1] != '-' ? number + 2 : 0);
+}
+
+static inline void element_move(struct gf_bytes *from, struct gf_chain *out)
+{
+    size_t size = element_size(from->data);
+
+    memcpy(gf_chain_reserve(out, size), from->data, size);
+    gf_chain_commit(out, size);
+    from->data += size;
+}
+
+void gf_merge_short(struct gf_chain *out, uint8_t resp, const struct gf_merge_short *input)
+{
+    struct gf_bytes *replies = input->replies;
+    struct gf_reply reply;
+    int64_t sum = 0;
+
+    if (input->kind == GF_MERGE_OK) {
+        gf_chain_append(out, replies[0]);
+        return;
+    }
+    gf_reply_init(&reply, out, resp);
+    if (input->kind == GF_MERGE_SUM) {
+        for (uint32_t i = 0; i < input->replies_count; i++) {
+            struct gf_bytes digits = {.data = replies[i].data + 1, .size = replies[i].size - 3};
+            int64_t number = 0;
+
+            (void)gf_bytes_parse_i64(digits, &number);
+            sum += number;
+        }
+        gf_reply_int(&reply, sum);
+        return;
+    }
+    GF_ASSERT(input->kind == GF_MERGE_KEYS);
+    gf_reply_array(&reply, input->keys_count);
+    for (uint32_t i = 0; i < input->replies_count; i++)
+        replies[i].data += element_size(replies[i].data);
+    for (uint32_t i = 0; i < input->keys_count; i++)
+        element_move(&replies[input->key_parts[i]], out);
+}

@@ -18,3 +18,14 @@ struct gf_merge_input {
 /* gf_merge - answer what one server would have answered. The first error or cut among the parts
  * wins. The replies are used up. */
 void gf_merge(struct gf_reply *reply, const struct gf_merge_input *input);
+
+/* The same for GF_MERGE_OK, SUM or KEYS, if each reply is in one piece and none is an error. */
+struct gf_merge_short {
+    enum gf_merge kind;
+    struct gf_bytes *replies; /* they are used up */
+    uint32_t replies_count;
+    const uint8_t *key_parts;
+    uint32_t keys_count;
+};
+
+void gf_merge_short(struct gf_chain *out, uint8_t resp, const struct gf_merge_short *input);
