@@ -364,57 +364,66 @@ gf_library(shards
   execution/pubsub/tracking.c
   execution/pubsub/tracking_conn.c
 
-  execution/requests/admission.c
+  execution/dispatch/admission.c
+  execution/dispatch/dispatch.c
+  execution/dispatch/fanout_command.c
+  execution/dispatch/handover.c
+  execution/dispatch/hints_mode.c
+  execution/dispatch/receive.c
+  execution/dispatch/route.c
+  execution/dispatch/script_mode.c
+  execution/dispatch/sentinel_mode.c
+  execution/dispatch/session.c
+  execution/dispatch/source_check.c
+  execution/dispatch/subscriber_mode.c
+  execution/dispatch/transaction_start.c
+
+  execution/batches/balance.c
+  execution/batches/batch_answer.c
+  execution/batches/batch_exec.c
+  execution/batches/batch_intents.c
+  execution/batches/batch_riders.c
+  execution/batches/batch_run.c
+  execution/batches/batch_split.c
+  execution/batches/batching.c
+  execution/batches/borrow.c
+  execution/batches/loan.c
+  execution/batches/merge.c
+  execution/batches/order.c
+
+  execution/transactions/partition_task.c
+  execution/transactions/transaction.c
+  execution/transactions/transaction_job.c
+  execution/transactions/transaction_run.c
+  execution/transactions/watch.c
+
+  execution/blocking/wait_confirm.c
+  execution/blocking/wait_line.c
+  execution/blocking/wait_run.c
+  execution/blocking/wait_step.c
+  execution/blocking/waiter.c
+  execution/blocking/waiters.c
+
+  execution/jobs/draft_send.c
+  execution/jobs/exec_rows.c
+  execution/jobs/found_values.c
+  execution/jobs/job_fiber.c
+  execution/jobs/request_run.c
+  execution/jobs/row_job.c
+  execution/jobs/scan_relay.c
+
+  execution/run/execute.c
+  execution/run/prefetch.c
+  execution/run/readers.c
+  execution/run/slice_pace.c
+  execution/run/slice_worth.c
+  execution/run/source_mode.c
+
   execution/requests/answer.c
-  execution/requests/balance.c
-  execution/requests/batch_answer.c
-  execution/requests/batch_exec.c
-  execution/requests/batch_intents.c
-  execution/requests/batch_riders.c
-  execution/requests/batch_run.c
-  execution/requests/batch_split.c
-  execution/requests/batching.c
-  execution/requests/borrow.c
-  execution/requests/dispatch.c
-  execution/requests/draft_send.c
-  execution/requests/exec_rows.c
-  execution/requests/execute.c
-  execution/requests/fanout_command.c
-  execution/requests/handover.c
-  execution/requests/hints_mode.c
-  execution/requests/loan.c
-  execution/requests/merge.c
-  execution/requests/order.c
-  execution/requests/partition_task.c
   execution/requests/pipeline.c
   execution/requests/plan.c
-  execution/requests/prefetch.c
-  execution/requests/readers.c
-  execution/requests/receive.c
-  execution/requests/request.c
-  execution/requests/row_job.c
-  execution/requests/found_values.c
   execution/requests/request_pool.c
-  execution/requests/route.c
-  execution/requests/scan_relay.c
-  execution/requests/script_mode.c
-  execution/requests/sentinel_mode.c
-  execution/requests/session.c
-  execution/requests/slice_worth.c
-  execution/requests/job_fiber.c
-  execution/requests/slice_pace.c
-  execution/requests/source_mode.c
-  execution/requests/subscriber_mode.c
-  execution/requests/transaction.c
-  execution/requests/transaction_run.c
-  execution/requests/transaction_start.c
-  execution/requests/wait_confirm.c
-  execution/requests/wait_line.c
-  execution/requests/wait_run.c
-  execution/requests/wait_step.c
-  execution/requests/waiter.c
-  execution/requests/waiters.c
-  execution/requests/watch.c
+  execution/requests/waves.c
 
   storage/hints/capture.c
   storage/hints/departure.c

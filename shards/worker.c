@@ -13,6 +13,7 @@
 #include "shards/admin/commands/config_log.h"
 #include "shards/admin/commands/conversion_record.h"
 #include "shards/admin/http/client.h"
+#include "shards/base/settings/list_option.h"
 #include "shards/base/stats/usage.h"
 #include "shards/cluster/one_leader/gate.h"
 #include "shards/cluster/one_leader/node.h"
@@ -23,28 +24,30 @@
 #include "shards/cluster/routing/spread.h"
 #include "shards/cluster/routing/watches.h"
 #include "shards/engine.h"
+#include "shards/execution/batches/batching.h"
+#include "shards/execution/batches/loan.h"
+#include "shards/execution/batches/order.h"
 #include "shards/execution/clients/listener.h"
+#include "shards/execution/dispatch/admission.h"
+#include "shards/execution/dispatch/handover.h"
+#include "shards/execution/dispatch/receive.h"
+#include "shards/execution/dispatch/route.h"
+#include "shards/execution/jobs/job_fiber.h"
 #include "shards/execution/pubsub/barrier.h"
 #include "shards/execution/pubsub/monitor.h"
 #include "shards/execution/pubsub/notify.h"
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/execution/pubsub/tracking.h"
-#include "shards/execution/requests/draft_send.h"
-#include "shards/execution/requests/batching.h"
-#include "shards/execution/requests/handover.h"
-#include "shards/execution/requests/loan.h"
-#include "shards/execution/requests/order.h"
 #include "shards/execution/requests/pipeline.h"
-#include "shards/execution/requests/receive.h"
 #include "shards/execution/requests/request.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/requests/waves.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/execution/script_store/library_change.h"
 #include "shards/execution/script_store/library_record.h"
 #include "shards/execution/script_store/script_record.h"
 #include "shards/execution/scripts/scripts.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/inbox.h"
-#include "shards/base/settings/list_option.h"
 #include "shards/server.h"
 #include "shards/services/courier/couriers.h"
 #include "shards/services/from_redis/source.h"
@@ -70,6 +73,9 @@ static bool circuit_step(struct gf_conn *conn, const struct gf_bytes *words, uin
 }
 
 static const struct gf_request_hooks request_hooks = {
+    .admit_user = gf_admit_user,
+    .postpone = gf_route_to_slices,
+    .row_home = gf_batching_row_home,
     .monitor = gf_monitor_feed,
     .publish = gf_publish_dispatch,
     .subscriptions_count = gf_pubsub_total,
@@ -169,7 +175,7 @@ static size_t conn_queued_size(const struct gf_conn *conn)
 static const struct gf_conn_hooks conn_hooks = {
     .received = gf_receive_done,
     .resumed = gf_receive_resume,
-    .sent = gf_pipeline_sent,
+    .sent = gf_receive_sent,
     .holds_output = gf_barrier_holds,
     .queued_size = conn_queued_size,
     .describe = gf_client_describe,
@@ -371,8 +377,6 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_watch_init(worker);
     gf_usage_init(worker);
     gf_slicing_init(worker);
-    worker->events.store.may_store = gf_draft_send;
-    gf_events_answer_stores(&worker->events);
     gf_source_init(worker);
     gf_balance_init(worker);
     gf_borrow_init(worker);

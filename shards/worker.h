@@ -20,6 +20,7 @@
 #include "shards/base/partitions/events.h"
 #include "shards/base/partitions/lifecycle.h"
 #include "shards/base/partitions/lock.h"
+#include "shards/base/partitions/node_layout.h"
 #include "shards/base/partitions/partition.h"
 #include "shards/base/partitions/plugin.h"
 #include "shards/base/partitions/scan_space.h"
@@ -35,6 +36,8 @@
 #include "shards/base/stats/timing.h"
 #include "shards/base/users/denials.h"
 #include "shards/base/users/table.h"
+#include "shards/execution/batches/borrow.h"
+#include "shards/execution/blocking/waiters.h"
 #include "shards/execution/clients/access.h"
 #include "shards/execution/clients/bulk.h"
 #include "shards/execution/clients/client_memory.h"
@@ -42,15 +45,13 @@
 #include "shards/execution/clients/listener.h"
 #include "shards/execution/clients/pause.h"
 #include "shards/execution/clients/throttle.h"
+#include "shards/execution/batches/balance.h"
 #include "shards/execution/requests/audience.h"
-#include "shards/execution/requests/balance.h"
-#include "shards/execution/requests/borrow.h"
 #include "shards/execution/requests/hooks.h"
-#include "shards/execution/requests/readers.h"
 #include "shards/execution/requests/request.h"
-#include "shards/execution/requests/slice.h"
-#include "shards/execution/requests/waiters.h"
-#include "shards/execution/requests/watch.h"
+#include "shards/execution/run/readers.h"
+#include "shards/execution/run/slice.h"
+#include "shards/execution/transactions/watch.h"
 #include "shards/execution/txn/participant.h"
 #include "shards/execution/txn/stamps.h"
 #include "shards/storage/log/apply.h"
@@ -68,7 +69,6 @@
 #include "shards/storage/memory/hooks.h"
 #include "shards/storage/memory/maxmemory.h"
 #include "shards/storage/memory/pressure.h"
-#include "shards/base/partitions/node_layout.h"
 
 struct gf_server;
 
@@ -172,7 +172,7 @@ struct gf_worker {
     struct gf_balance balance; /* which cores serve the connections */
     struct gf_borrowing borrowing;
     struct gf_batching *batching; /* owned */
-    struct gf_stamps stamps; /* when keys have changed, for reads without locks */
+    struct gf_stamps stamps;      /* when keys have changed, for reads without locks */
     struct gf_users users;
     struct gf_denials denials;
     struct gf_tap_notes *tap_notes; /* changes that replicas lack; a list; owned */

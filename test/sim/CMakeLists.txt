@@ -261,10 +261,10 @@ sim_plant(plants/late_row.c 100 "a pair is torn" --kind pairs)
 sim_plant(plants/row_without_epoch.c 400 "after a crash|a pair is torn|not kept its order"
           --kind pairs --kind crashes)
 sim_plant(plants/expiring_queue.c 100 "a pair is torn" --kind pairs)
-foreach(fault blind_set silent_script pushy_script)
-  sim_plant(plants/${fault}.c 200 "a pair is torn|not kept its order|does not come to an end"
-            --kind pairs)
-endforeach()
+set(out_of_order "a pair is torn|not kept its order|does not come to an end")
+sim_plant(plants/blind_set.c 200 ${out_of_order} --kind pairs)
+sim_plant(plants/silent_script.c 200 ${out_of_order} --kind pairs)
+sim_plant(plants/pushy_script.c 200 ${out_of_order} --kind pairs)
 sim_plant(plants/early_push.c 60 "a push is seen before" --kind pushes --kind crashes --kind late)
 sim_plant(plants/stowaway.c 60 "here->id|space->core|torn|which cannot be")
 sim_plant(plants/out_of_order.c 30

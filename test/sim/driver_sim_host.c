@@ -23,7 +23,7 @@ uint64_t sim_host_wall_us(struct gf_driver *base)
            (uint64_t)machine->wall_offset_us;
 }
 
-/* Some seeds seem so busy that they try to spread their connections (requests/balance.h). */
+/* Some seeds seem so busy that they try to spread their connections (batches/balance.h). */
 uint64_t sim_host_cpu_ns(struct gf_driver *base, bool system)
 {
     const struct sim_world *world = sim_driver_of(base)->world;

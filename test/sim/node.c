@@ -10,6 +10,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "shards/base/partitions/partition.h"
+#include "shards/execution/jobs/job_fiber.h"
 #include "shards/shutdown.h"
 #include "shards/storage/memory/background.h"
 #include "shards/worker.h"

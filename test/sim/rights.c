@@ -7,7 +7,7 @@
 
 #include "core/alloc.h"
 #include "shards/base/settings/splice.h"
-#include "shards/execution/requests/handover.h"
+#include "shards/execution/dispatch/handover.h"
 
 #define TRIES_MIN 200
 #define CHANGES_ONE_IN 6 /* actions of an administrator */

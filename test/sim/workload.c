@@ -416,7 +416,7 @@ static bool workload_nobody_rests(const struct sim_workload *workload)
 }
 
 /* A log waits a moment for more to write (raft/gather.h), or writes or a draft rest
- * (clients/throttle.h, requests/draft_send.h): then a timer is about to end that. */
+ * (clients/throttle.h, jobs/draft_send.h): then a timer is about to end that. */
 static bool workload_log_rests(const struct sim_workload *workload)
 {
     const struct gf_server *server = &workload->node->server;

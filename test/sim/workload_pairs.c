@@ -112,7 +112,8 @@ static void pair_exec(const struct turn *turn)
     uint32_t first = (uint32_t)sim_below(turn->world, 2);
     int bit = (int)sim_below(turn->world, BITS);
     bool expires = !turn->world->kind.roams; /* a script may ask for its second key too late */
-    int life_ms = expires && sim_one_in(turn->world, 3) ? 1 + (int)sim_below(turn->world, LIFE_MAX_MS) : -1;
+    int life_ms =
+        expires && sim_one_in(turn->world, 3) ? 1 + (int)sim_below(turn->world, LIFE_MAX_MS) : -1;
     bool writes = !sim_one_in(turn->world, 3);
 
     send_on_key(turn, "BITCOUNT", first, -1);

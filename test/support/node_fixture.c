@@ -13,8 +13,8 @@
 
 #include "core/alloc.h"
 #include "core/error.h"
+#include "shards/execution/batches/batching.h"
 #include "shards/execution/pubsub/pubsub.h"
-#include "shards/execution/requests/batching.h"
 #include "shards/services/indexes/indexes.h"
 #include "shards/shutdown.h"
 

@@ -2,15 +2,15 @@
 #include "core/text.h"
 #include "shards/admin/commands/acl_command.h"
 #include "shards/admin/commands/config_apply.h"
+#include "shards/admin/commands/shared_state.h"
 #include "shards/base/users/edit.h"
 #include "shards/base/users/history.h"
 #include "shards/execution/clients/baseline_file.h"
 #include "shards/execution/clients/conn_log.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/requests/words.h"
 #include "shards/server.h"
 #include "shards/storage/log/upkeep.h"
-#include "shards/admin/commands/shared_state.h"
 
 enum action { SET, REMOVE, LOAD, HISTORY };
 

@@ -9,7 +9,7 @@
 #include "modules/registry.h"
 #include "modules/trait.h"
 #include "shards/execution/clients/permit.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/worker.h"
 
 #define GENPASS_BITS 256 /* when nothing else is asked for */

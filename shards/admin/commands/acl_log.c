@@ -1,8 +1,8 @@
 /* ACL LOG: the denials of all cores, merged into one list. */
 #include "core/alloc.h"
 #include "shards/admin/commands/acl_command.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/worker.h"
 
 #define SHOWN_COUNT 10 /* when nothing else is asked for */

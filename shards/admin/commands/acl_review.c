@@ -2,11 +2,11 @@
  * MONITOR. */
 #include "shards/admin/commands/acl_command.h"
 #include "shards/cluster/routing/blocked.h"
+#include "shards/execution/blocking/waiter.h"
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/execution/pubsub/pubsub.h"
-#include "shards/execution/requests/waiter.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -8,7 +8,7 @@
 #include "shards/cluster/routing/listeners.h"
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

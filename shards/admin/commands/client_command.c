@@ -6,7 +6,7 @@
 #include "modules/command/command.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/envelope.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -7,7 +7,7 @@
 #include "core/text.h"
 #include "shards/admin/commands/client_command.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/worker.h"
 
 #define KNOWN_FLAGS "bcdeirtuxABEFIMNOPRSTU" /* Valkey's, and F */

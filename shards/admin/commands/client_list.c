@@ -15,10 +15,10 @@
 #include "shards/admin/commands/client_filter.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/permit.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/pubsub/pubsub.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -5,14 +5,14 @@
 #include "core/core.h"
 #include "modules/trait.h"
 #include "shards/admin/commands/client_command.h"
+#include "shards/admin/commands/shared_state.h"
 #include "shards/cluster/routing/blocked.h"
 #include "shards/cluster/routing/pause_call.h"
 #include "shards/cluster/routing/quiescence.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/worker.h"
-#include "shards/admin/commands/shared_state.h"
 
 #define PAUSE_MAX_MS UINT64_C(3153600000000) /* a hundred years: as good as for ever */
 

@@ -16,7 +16,7 @@
 #include "shards/base/partitions/slot.h"
 #include "shards/execution/clients/cluster.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

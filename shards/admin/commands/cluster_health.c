@@ -9,7 +9,7 @@
 #include "shards/admin/commands/topology.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/routing/health_call.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/worker.h"
 
 static void flags_add(struct gf_buf *words, const struct gf_seat_view *node)

@@ -8,7 +8,7 @@
 #include "shards/admin/commands/spread_partitions.h"
 #include "shards/admin/commands/spread_status.h"
 #include "shards/admin/commands/topology.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/worker.h"
 
 static void refuse_alone(struct gf_exec *x)

@@ -8,8 +8,8 @@
 #include "shards/admin/commands/key_walk.h"
 #include "shards/base/partitions/partition.h"
 #include "shards/base/partitions/slot.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

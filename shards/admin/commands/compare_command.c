@@ -1,8 +1,8 @@
 /* Begins a pass of log/scrub.h on every core. */
 #include "shards/admin/commands/compare_command.h"
 
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/storage/log/scrub.h"
 #include "shards/worker.h"
 

@@ -33,6 +33,7 @@
 #include "modules/command/command.h"
 #include "shards/admin/commands/config_apply.h"
 #include "shards/admin/commands/role_command.h"
+#include "shards/admin/commands/shared_state.h"
 #include "shards/base/settings/scope.h"
 #include "shards/base/stats/usage.h"
 #include "shards/base/users/history.h"
@@ -40,14 +41,13 @@
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/clients/encryption.h"
 #include "shards/execution/clients/ports.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/storage/cold/cold.h"
-#include "shards/storage/log/upkeep.h"
 #include "shards/storage/hints/hints.h"
+#include "shards/storage/log/upkeep.h"
 #include "shards/worker.h"
-#include "shards/admin/commands/shared_state.h"
 
 #define REST_NS 1000000u /* between two looks at the followers */
 

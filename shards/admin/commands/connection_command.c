@@ -6,12 +6,12 @@
 #include "shards/admin/commands/client_command.h"
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/conn.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/pubsub/monitor.h"
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/execution/pubsub/tracking.h"
-#include "shards/execution/requests/session.h"
-#include "shards/execution/requests/transaction.h"
-#include "shards/execution/requests/watch.h"
+#include "shards/execution/transactions/transaction.h"
+#include "shards/execution/transactions/watch.h"
 #include "shards/worker.h"
 
 static void ping(struct gf_exec *x)

@@ -5,7 +5,7 @@
 #include "shards/admin/commands/config_apply.h"
 #include "shards/base/settings/definition.h"
 #include "shards/execution/clients/permit.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/worker.h"
 

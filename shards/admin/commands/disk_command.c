@@ -8,8 +8,8 @@
 #include "modules/trait.h"
 #include "shards/admin/commands/wait_nodes.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -2,7 +2,7 @@
 #include "shards/admin/commands/destination_edit.h"
 #include "shards/base/settings/notify_flags.h"
 #include "shards/execution/clients/permit.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/storage/hints/hints.h"
 #include "shards/worker.h"
 

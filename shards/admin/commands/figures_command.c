@@ -8,7 +8,7 @@
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/routing/figures.h"
 #include "shards/cluster/transport/seat_query.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

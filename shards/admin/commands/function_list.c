@@ -2,8 +2,8 @@
 #include "core/assert.h"
 #include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/requests/answer.h"
-#include "shards/execution/requests/session.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/worker.h"
 

@@ -4,8 +4,8 @@
 #include "shards/admin/commands/hotkeys_get.h"
 #include "shards/base/partitions/slot.h"
 #include "shards/base/stats/usage.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/worker.h"
 
 #define COUNT_DEFAULT 10

@@ -4,8 +4,8 @@
 #include "core/alloc.h"
 #include "shards/base/stats/top_keys.h"
 #include "shards/base/stats/usage.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/worker.h"
 
 #define FIELDS_ALWAYS 7

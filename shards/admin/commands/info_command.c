@@ -9,8 +9,8 @@
 #include "shards/admin/commands/sentinel_command.h"
 #include "shards/base/settings/settings.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 
 void gf_info_line(struct gf_buf *text, const char *format, ...)
 {

@@ -8,7 +8,8 @@
 #include "protocol/messages.h"
 #include "shards/admin/commands/info.h"
 #include "shards/execution/pubsub/pubsub.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/requests/request.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -56,7 +57,7 @@ static void info_command_totals(const struct gf_report *report, struct gf_buf *t
         const struct gf_command *command = gf_registry_row(registry, row);
         const struct gf_command_stats *stats = &report->sum.commands[row];
 
-        if (!gf_transaction_is_exec(command)) /* its time is that of other commands */
+        if (!gf_command_is_exec(command)) /* its time is that of other commands */
             duration_ns += stats->duration_ns;
         if (strcmp(command->name, "RESTORE") == 0) /* it checks every payload in full */
             restored += stats->calls - stats->failed;

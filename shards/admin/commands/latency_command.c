@@ -9,8 +9,8 @@
 #include "modules/command/command.h"
 #include "modules/registry.h"
 #include "shards/base/stats/latency.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -29,8 +29,8 @@
 #include "shards/base/partitions/plugin.h"
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -13,8 +13,8 @@
 #include "shards/cluster/ownership/map_recovery.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -6,9 +6,9 @@
 #include "core/core.h"
 #include "modules/command/command.h"
 #include "shards/execution/clients/conn.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/pubsub/pubsub.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
 #include "shards/worker.h"
 
 /* Whether the subscribers of a core belong in the answer. Called on the home core. */

@@ -5,8 +5,8 @@
 
 #include "shards/admin/commands/info.h"
 #include "shards/execution/clients/conn_log.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/services/from_redis/source.h"
 #include "shards/worker.h"
 

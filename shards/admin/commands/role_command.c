@@ -18,7 +18,7 @@
 #include "shards/base/placement/local_map.h"
 #include "shards/cluster/one_leader/gate.h"
 #include "shards/cluster/peers/identity.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/services/to_redis/roster.h"
 #include "shards/storage/log/partial.h"

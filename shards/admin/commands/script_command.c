@@ -1,13 +1,13 @@
 /* The SCRIPT subcommands about the cache of scripts. */
 #include "core/assert.h"
 #include "modules/command/command.h"
+#include "shards/admin/commands/shared_state.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/requests/answer.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/execution/script_store/script_change.h"
 #include "shards/worker.h"
-#include "shards/admin/commands/shared_state.h"
 
 struct load_fanout {
     struct gf_fanout_command fanout; /* first */

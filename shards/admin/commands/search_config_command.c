@@ -6,7 +6,7 @@
 #include "shards/admin/commands/config_command.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/permit.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/script_store/caseless.h"
 #include "shards/worker.h"
 

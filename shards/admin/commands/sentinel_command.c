@@ -16,7 +16,7 @@
 #include "shards/admin/commands/info.h"
 #include "shards/admin/commands/office_command.h"
 #include "shards/admin/commands/topology.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -8,7 +8,7 @@
 #include "shards/base/partitions/lifecycle.h"
 #include "shards/base/placement/directory.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"

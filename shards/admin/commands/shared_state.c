@@ -11,7 +11,7 @@
 #include "shards/base/settings/scope.h"
 #include "shards/base/settings/splice.h"
 #include "shards/cluster/transport/resp.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/requests/words.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/server.h"

@@ -11,7 +11,7 @@
  */
 #pragma once
 
-#include "shards/execution/requests/fanout_command.h"
+#include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/script_store/change.h"
 
 /* ---- changes that this node makes first -------------------------------------------------------

@@ -1,7 +1,7 @@
 /* SITE.LINK, SITE.UNLINK and SITE.WAIT. services/courier/ has what the sites say to each other. */
 #include "core/text.h"
 #include "shards/admin/commands/destination_edit.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/requests/words.h"
 #include "shards/services/courier/site_link.h"
 #include "shards/storage/hints/hints.h"

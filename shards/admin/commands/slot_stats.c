@@ -14,8 +14,8 @@
 #include "shards/base/placement/directory.h"
 #include "shards/base/settings/slot_metrics.h"
 #include "shards/base/stats/usage.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -5,8 +5,8 @@
 #include "core/assert.h"
 #include "modules/command/command.h"
 #include "shards/execution/clients/slow_event.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/worker.h"
 
 #define COUNT_DEFAULT 10

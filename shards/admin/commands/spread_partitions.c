@@ -9,8 +9,8 @@
 #include "shards/base/placement/planner_loads.h"
 #include "shards/cluster/ownership/metering.h"
 #include "shards/cluster/ownership/weighing.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -11,7 +11,7 @@
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/ownership/registrar.h"
 #include "shards/cluster/peers/state.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

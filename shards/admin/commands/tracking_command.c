@@ -7,9 +7,9 @@
 #include "shards/admin/commands/client_command.h"
 #include "shards/cluster/routing/listeners.h"
 #include "shards/execution/clients/conn.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/pubsub/tracking.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
 

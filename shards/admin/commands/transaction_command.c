@@ -1,10 +1,11 @@
-/* MULTI, EXEC, DISCARD, WATCH, UNWATCH. The work is done by requests/transaction.h and watch.h. */
+/* MULTI, EXEC, DISCARD, WATCH, UNWATCH. The work is done by transactions/transaction.h and
+ * watch.h. */
 #include "core/assert.h"
 #include "modules/trait.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/session.h"
-#include "shards/execution/requests/transaction.h"
-#include "shards/execution/requests/watch.h"
+#include "shards/execution/dispatch/session.h"
+#include "shards/execution/transactions/transaction.h"
+#include "shards/execution/transactions/watch.h"
 
 static void multi(struct gf_exec *x)
 {

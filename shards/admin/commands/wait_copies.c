@@ -4,8 +4,8 @@
 #include "raft/replicas.h"
 #include "shards/admin/commands/role_command.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/worker.h"
 
 #define REST_MIN_NS 200000u

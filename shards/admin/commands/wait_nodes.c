@@ -8,8 +8,8 @@
 #include "shards/cluster/transport/circuit.h"
 #include "shards/cluster/transport/relay.h"
 #include "shards/cluster/transport/resp.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

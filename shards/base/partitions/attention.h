@@ -4,6 +4,8 @@
  */
 #pragma once
 
+#include "modules/row.h"
+
 /* Bits of gf_conn.attention and gf_worker.attention. */
 enum gf_attention {
     GF_ATTENTION_AUTH = 1u << 0,       /* conn: not authenticated yet                     */
@@ -31,7 +33,20 @@ enum gf_attention {
     GF_ATTENTION_BACKLOG = 1u << 22,   /* worker: an index may hold back its writers */
     GF_ATTENTION_HINTS = 1u << 23,     /* worker: some destination's hints are at their limit */
     GF_ATTENTION_USAGE = 1u << 24,     /* worker: it counts what keys or slots cost (usage.h) */
-    GF_ATTENTION_CHAIN = 1u << 25,     /* conn: its writes run as jobs, and share commits (order.h) */
-    GF_ATTENTION_SOURCE = 1u << 27,    /* worker: REPLICAOF is on; conn: it writes for the source */
-    GF_ATTENTION_IMPORT = 1u << 28,    /* worker: import-mode is on */
+    GF_ATTENTION_CHAIN = 1u << 25,  /* conn: its writes run as jobs, and share commits (order.h) */
+    GF_ATTENTION_SOURCE = 1u << 27, /* worker: REPLICAOF is on; conn: it writes for the source */
+    GF_ATTENTION_IMPORT = 1u << 28, /* worker: import-mode is on */
 };
+
+/* gf_admit_may_skip - a client's request calls for no check.
+ *
+ * attention  of the worker and the connection together
+ * command    the row of its first word; or NULL
+ */
+static inline bool gf_admit_may_skip(uint32_t attention, const struct gf_command *command,
+                                     uint32_t words_count)
+{
+    return command && attention == 0 && gf_command_arity_ok(command, words_count) &&
+           !(command->flags & (GF_HOME | GF_DISABLED | GF_ALL_KEYS)) &&
+           command->subcommands_count == 0;
+}

@@ -1,4 +1,4 @@
-/* One run of a command on its partitions. requests/execute.h makes it, and log/ records it. */
+/* One run of a command on its partitions. run/execute.h makes it, and log/ records it. */
 #pragma once
 
 #include <stdbool.h>

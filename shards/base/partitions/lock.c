@@ -39,7 +39,8 @@ void gf_locks_tick(struct gf_locks *locks)
     for (const struct gf_link *link = head->prev; link && link != head; link = link->prev) {
         const struct gf_lock_wait *wait = gf_container(link, struct gf_claim, link)->wait;
 
-        is_starving = !gf_lock_is_placed(wait) && wait->order <= GF_LOCK_UNPLACED + locks->tick_arrivals;
+        is_starving =
+            !gf_lock_is_placed(wait) && wait->order <= GF_LOCK_UNPLACED + locks->tick_arrivals;
         if (is_starving || gf_lock_is_placed(wait))
             break;
     }
@@ -161,8 +162,8 @@ static bool is_behind_patience(const struct gf_locks *locks, const struct turn *
 {
     const struct gf_lock_wait *names = gf_lock_first(&partition->names);
 
-    return is_behind(turn, names) && 
-           (names->claim->due || (locks->passes >= GF_LOCK_PASSES && turn->order > locks->passes_end));
+    return is_behind(turn, names) && (names->claim->due || (locks->passes >= GF_LOCK_PASSES &&
+                                                            turn->order > locks->passes_end));
 }
 
 static bool key_is_free(const struct gf_locks *locks, const struct turn *turn, uint32_t i)
@@ -190,7 +191,8 @@ static bool names_must_wait(const struct turn *turn, const struct gf_lock_partit
     if (!turn->claim->holds)
         return partition->wanted_changes > 0 || is_behind(turn, gf_lock_first(&partition->names));
     for (struct gf_link *link = gf_list_peek_front(wants); link; link = gf_list_next(wants, link)) {
-        const struct gf_lock_wait *other = gf_container(link, struct gf_lock_place, want_link)->wait;
+        const struct gf_lock_wait *other =
+            gf_container(link, struct gf_lock_place, want_link)->wait;
 
         if (!is_behind(turn, other) || other->claim->changes)
             return is_behind(turn, other);
@@ -216,7 +218,8 @@ static enum verdict entry_verdict(const struct gf_locks *locks, const struct tur
 
     if (claim->takes)
         return partition->held_whole > 0 || is_behind_due(turn, partition) ? DUE : FREE;
-    blocked = is_behind_held_names(turn, partition) || partition->held_whole > partition->held_takes ||
+    blocked = is_behind_held_names(turn, partition) ||
+              partition->held_whole > partition->held_takes ||
               is_behind(turn, gf_lock_first(&partition->whole));
     if (claim->hashes)
         blocked |= !key_is_free(locks, turn, i) || (partition->held_reads > 0 && !claim->reads) ||

@@ -50,61 +50,31 @@
 
 #include "core/list.h"
 #include "protocol/messages.h"
+#include "shards/base/partitions/claim.h"
 
 struct gf_intents;
 
 #define GF_LOCK_PASSES 64 /* claims on keys that come before names which came before them */
 #define GF_LOCK_ANY_KEY UINT64_MAX /* as a filter (gf_locks_back_off) */
 
-/* Why a waiting claim is turned away. */
-enum gf_claim_refusal {
-    GF_CLAIM_BACK_OFF,      /* its owner must release all its locks, and may then begin again */
-    GF_CLAIM_BUSY_SCRIPT,   /* it waits for a script that has run for too long */
-    GF_CLAIM_BUSY_FUNCTION, /* the same, for a function */
-    GF_CLAIM_DOWN,          /* it waits for a write whose outcome a lost partition has */
-};
-
-/* One party that wants partitions of this core. Embedded in its owner; zeroed = idle. */
-struct gf_claim {
-    struct gf_link link;                     /* the waiting list                               */
-    const uint16_t *partitions;              /* ids, borrowed until granted (and released)     */
-    const uint64_t *hashes;                  /* of a key in each of them; NULL: of all keys    */
-    uint32_t count;                          /* 1 or more                                      */
-    bool holds;                              /* take the lock (else: run once when it is free) */
-    bool names;                              /* without hashes: only which keys there are      */
-    bool changes;                            /* holds, with hashes: names wait for it          */
-    bool reads;                              /* with hashes: changes none of these keys; without:
-                                                nobody may change any key there                */
-    bool takes;                              /* without hashes: of who holds keys there, or
-                                                (!holds) waits until nobody has taken them     */
-    bool is_first;                           /* of a blocked client: it passes all that wait   */
-    bool is_placed;                          /* its set has met no intent; else the lock looks */
-    bool due;                                /* waits for taken partitions only; the lock's    */
-    uint64_t held_elsewhere;                 /* filter of its owner's locks on other cores     */
-    struct gf_lock_wait *wait;               /* while it waits; the lock's */
-    void (*granted)(struct gf_claim *claim); /* called once, later, when it had to wait       */
-    /* Called instead of `granted`, after the claim was withdrawn. NULL: it is never refused. */
-    void (*refused)(struct gf_claim *claim, enum gf_claim_refusal why);
-};
-
 /* What is known of one partition. Who waits: see lock_wait.h. */
 struct gf_lock_partition {
-    uint32_t held;         /* entries of granted claims that hold                    */
-    uint32_t held_whole;   /* those of them that have all of it: 0 or 1; 1: it is away */
-    uint32_t held_takes;   /* ... for a time, by who holds keys                      */
-    uint32_t held_names;   /* those of them that look at names: 0 or 1               */
-    int64_t names_order;   /* ... and its place among those who waited               */
-    uint32_t held_changes; /* those of them that names wait for                      */
-    uint32_t held_reads;   /* those of them that read all of it: 0 or 1              */
-    uint32_t wanted;       /* entries of waiting claims, but of those that take it   */
-    uint32_t wanted_names; /* those of them that look at names                       */
+    uint32_t held;           /* entries of granted claims that hold                    */
+    uint32_t held_whole;     /* those of them that have all of it: 0 or 1; 1: it is away */
+    uint32_t held_takes;     /* ... for a time, by who holds keys                      */
+    uint32_t held_names;     /* those of them that look at names: 0 or 1               */
+    int64_t names_order;     /* ... and its place among those who waited               */
+    uint32_t held_changes;   /* those of them that names wait for                      */
+    uint32_t held_reads;     /* those of them that read all of it: 0 or 1              */
+    uint32_t wanted;         /* entries of waiting claims, but of those that take it   */
+    uint32_t wanted_names;   /* those of them that look at names                       */
     uint32_t wanted_changes; /* those of them that are placed, and that names wait for */
-    struct gf_list wants;  /* gf_lock_place.want_link of all `wanted`, oldest first */
-    struct gf_list keys;   /* gf_lock_key.held_link of the keys that are held, oldest first */
-    uint64_t whole_ms;     /* gf_locks.now_ms when it was last locked as a whole     */
-    struct gf_list whole;  /* gf_lock_place.link of who wants all of it, or to hold its names */
-    struct gf_list names;  /* ... of who only looks at names                         */
-    struct gf_list due;    /* gf_lock_place.due_link of who is due, oldest first     */
+    struct gf_list wants;    /* gf_lock_place.want_link of all `wanted`, oldest first */
+    struct gf_list keys;     /* gf_lock_key.held_link of the keys that are held, oldest first */
+    uint64_t whole_ms;       /* gf_locks.now_ms when it was last locked as a whole     */
+    struct gf_list whole;    /* gf_lock_place.link of who wants all of it, or to hold its names */
+    struct gf_list names;    /* ... of who only looks at names                         */
+    struct gf_list due;      /* gf_lock_place.due_link of who is due, oldest first     */
     struct gf_lock_wait *asleep[2]; /* heaps of who wants keys, and waits for something else:
                                        who changes them; who reads                   */
 };

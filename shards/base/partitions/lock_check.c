@@ -41,7 +41,8 @@ static bool entries_overlap(const struct gf_claim *claim, uint32_t i, const stru
     if (older->takes)
         return false; /* but for the keys that he holds */
     if (older->hashes)
-        return claim->hashes ? claim->hashes[i] == older->hashes[k] : !claim->names || older->changes;
+        return claim->hashes ? claim->hashes[i] == older->hashes[k]
+                             : !claim->names || older->changes;
     return !older->names || older->holds || !claim->hashes || claim->changes;
 }
 

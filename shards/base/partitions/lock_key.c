@@ -48,7 +48,8 @@ bool gf_locks_has_writer(const struct gf_locks *locks, uint64_t hash)
 {
     const struct gf_lock_key *key = gf_lock_key_find(locks, hash);
 
-    return key && ((key->held > 0 && key->has_writer) || gf_lock_is_placed(gf_lock_first(&key->queue)));
+    return key &&
+           ((key->held > 0 && key->has_writer) || gf_lock_is_placed(gf_lock_first(&key->queue)));
 }
 
 struct gf_lock_key *gf_lock_key_use(struct gf_locks *locks, uint64_t hash)

@@ -172,7 +172,8 @@ static void wait_set_due(struct gf_locks *locks, struct gf_lock_wait *wait, bool
     wait->due_order = due ? ++locks->arrivals : INT64_MAX;
     for (uint32_t i = 0; i < claim->count; i++) {
         if (due)
-            gf_list_push_back(&locks->partitions[claim->partitions[i]].due, &wait->places[i].due_link);
+            gf_list_push_back(&locks->partitions[claim->partitions[i]].due,
+                              &wait->places[i].due_link);
         else
             gf_list_remove(&wait->places[i].due_link);
     }
@@ -295,7 +296,8 @@ void gf_lock_wait_more(struct gf_locks *locks, struct gf_lock_wait *wait, bool d
         heap_push(&locks->partitions[claim->partitions[wait->stuck]].asleep[claim->reads], wait);
 }
 
-void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, int64_t order, uint32_t stuck, bool due)
+void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, int64_t order,
+                        uint32_t stuck, bool due)
 {
     struct gf_lock_wait *wait =
         gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*wait) + claim->count * sizeof(wait->places[0]));

@@ -80,7 +80,8 @@ static inline bool gf_lock_is_placed(const struct gf_lock_wait *wait)
 const struct gf_lock_wait *gf_lock_first_placed(const struct gf_lock_partition *partition);
 
 /* gf_lock_wait_begin - a claim must wait, because of its entry `stuck`. */
-void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, int64_t order, uint32_t stuck, bool due);
+void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, int64_t order,
+                        uint32_t stuck, bool due);
 
 /* gf_lock_wait_next - the oldest that is ready, to be looked at, or NULL. One of the two below
  * follows. */

@@ -7,7 +7,7 @@
 #include "shards/cluster/one_leader/state.h"
 #include "shards/cluster/one_leader/upstream.h"
 #include "shards/execution/clients/access_status.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/worker.h"
 
 #define HOPS_PROMPT 2u /* a follower, and a leader that has just handed over */

@@ -4,7 +4,7 @@
 #include <stdbool.h>
 
 #include "shards/cluster/tenure/tenure.h"
-#include "shards/execution/requests/admission.h"
+#include "shards/execution/dispatch/admission.h"
 
 /* gf_gate_start - before the core's first turn; its role is GF_ROLE_FOLLOWER, without a leader. */
 void gf_gate_start(struct gf_worker *worker);

@@ -6,7 +6,7 @@
 #include "modules/row.h"
 #include "shards/cluster/one_leader/state.h"
 #include "shards/execution/clients/cluster.h"
-#include "shards/execution/requests/admission.h"
+#include "shards/execution/dispatch/admission.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

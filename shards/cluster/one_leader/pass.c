@@ -5,9 +5,9 @@
 #include "shards/cluster/one_leader/upstream.h"
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/session_record.h"
+#include "shards/execution/dispatch/admission.h"
 #include "shards/execution/pubsub/pubsub.h"
-#include "shards/execution/requests/admission.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/worker.h"
 
 static void send_word(struct gf_conn *conn, const char *name)

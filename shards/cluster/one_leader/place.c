@@ -10,7 +10,8 @@
 #include "shards/base/settings/scope.h"
 #include "shards/execution/clients/envelope.h"
 #include "shards/execution/pubsub/pubsub.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/requests/request.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -292,7 +293,7 @@ enum gf_place gf_place_of(const struct gf_conn *conn, const struct gf_command *c
         return leader_if(command->traits & GF_MOVES_LEADER);
     if (gf_transaction_takes(conn, command))
         return GF_PLACE_HERE; /* it is only queued */
-    if (conn->transaction && gf_transaction_is_exec(command))
+    if (conn->transaction && gf_command_is_exec(command))
         return of_transaction(conn);
     return of_command(&(struct request){conn, command, words, count, &(uint32_t){GF_NO_PARTITION}});
 }

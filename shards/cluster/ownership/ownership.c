@@ -18,7 +18,7 @@
 #include "shards/cluster/peers/identity.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/transport/relay.h"
-#include "shards/execution/requests/partition_task.h"
+#include "shards/execution/transactions/partition_task.h"
 #include "shards/server.h"
 #include "shards/storage/hints/feed_hint.h"
 #include "shards/storage/log/fanout.h"

@@ -7,7 +7,7 @@
 #include "shards/cluster/ownership/ownership.h"
 #include "shards/cluster/ownership/state.h"
 #include "shards/cluster/transport/served.h"
-#include "shards/execution/requests/partition_task.h"
+#include "shards/execution/transactions/partition_task.h"
 #include "shards/server.h"
 #include "shards/storage/log/serving.h"
 #include "shards/storage/memory/eviction.h"

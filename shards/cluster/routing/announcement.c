@@ -10,7 +10,8 @@
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/served.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/jobs/request_run.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/storage/log/fanout.h"
 #include "shards/worker.h"
 
@@ -95,7 +96,7 @@ static void announce_ended(void *owner)
 
 static bool subscribes(const struct gf_conn *conn, const struct gf_command *command)
 {
-    if (conn->transaction && gf_transaction_is_exec(command))
+    if (conn->transaction && gf_command_is_exec(command))
         return conn->transaction->flags & GF_PUBSUB;
     return command->traits & GF_SUBSCRIBES;
 }

@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "shards/execution/requests/admission.h"
+#include "shards/execution/dispatch/admission.h"
 
 struct gf_command;
 

@@ -16,11 +16,12 @@
 #include "shards/cluster/transport/relay.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/served.h"
+#include "shards/execution/blocking/waiter.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/clients/envelope.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/execution/clients/slow_event.h"
-#include "shards/execution/requests/waiter.h"
+#include "shards/execution/jobs/request_run.h"
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
 

@@ -19,7 +19,7 @@
 #include <stdint.h>
 
 #include "core/bytes.h"
-#include "shards/execution/requests/waiters.h"
+#include "shards/execution/blocking/waiters.h"
 
 struct gf_blocked;
 struct gf_command;

@@ -10,9 +10,9 @@
 #include "shards/cluster/routing/sequence.h"
 #include "shards/cluster/routing/walk.h"
 #include "shards/cluster/transport/resp.h"
-#include "shards/execution/requests/merge.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/batches/merge.h"
 #include "shards/execution/requests/words.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/worker.h"
 
 #define LINE_SIZE_MAX 70u

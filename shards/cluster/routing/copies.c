@@ -11,7 +11,7 @@
 #include "shards/cluster/routing/locks.h"
 #include "shards/cluster/routing/steps.h"
 #include "shards/cluster/transport/resp.h"
-#include "shards/execution/requests/execute.h"
+#include "shards/execution/run/execute.h"
 #include "shards/server.h"
 #include "shards/storage/cold/command.h"
 #include "shards/storage/memory/background.h"

@@ -10,9 +10,9 @@
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/execution/clients/slow_event.h"
-#include "shards/execution/requests/transaction_run.h"
 #include "shards/execution/requests/words.h"
 #include "shards/execution/scripts/call.h"
+#include "shards/execution/transactions/transaction_run.h"
 #include "shards/worker.h"
 
 static struct gf_transaction *transaction_of(const struct gf_request *request)

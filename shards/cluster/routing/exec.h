@@ -1,13 +1,13 @@
 /* An EXEC as one request between nodes.
  *
- * If its commands are independent (requests/batching.h), it joins a round of reads or a group of
+ * If its commands are independent (batches/batching.h), it joins a round of reads or a group of
  * writes like MGET or MSET, and its request owns the transaction. To be passed on, it is *packed*:
  * the request then has two words, its name and the bytes of all requests from MULTI to EXEC.
  */
 #pragma once
 
 #include "modules/row.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/transactions/transaction.h"
 
 struct gf_call;
 struct gf_hold_key;

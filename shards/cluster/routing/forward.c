@@ -12,8 +12,9 @@
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/served.h"
 #include "shards/execution/clients/conn_log.h"
-#include "shards/execution/requests/watch.h"
+#include "shards/execution/jobs/request_run.h"
 #include "shards/execution/requests/words.h"
+#include "shards/execution/transactions/watch.h"
 #include "shards/worker.h"
 
 #define REPEATS_MAX 3u /* of a read: it may be its own reply that ends the circuit */
@@ -155,7 +156,7 @@ static struct gf_request *request_create(struct gf_conn *conn, const struct gf_c
     bool only_reads = (command->flags & (GF_READ | GF_WRITE)) == GF_READ;
     struct gf_request *request;
 
-    if (gf_transaction_is_exec(command)) {
+    if (gf_command_is_exec(command)) {
         only_reads = !(conn->transaction->flags & GF_WRITE);
         request = gf_exec_request_create(conn, command);
     } else {

@@ -5,6 +5,7 @@
 #include "modules/trait.h"
 #include "shards/cluster/routing/coordinator.h"
 #include "shards/cluster/routing/read_batch.h"
+#include "shards/execution/jobs/request_run.h"
 #include "shards/worker.h"
 
 static struct gf_job *job_create(struct gf_conn *conn, const struct gf_command *command,

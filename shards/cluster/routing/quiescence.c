@@ -9,10 +9,11 @@
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/routing/writes.h"
 #include "shards/cluster/transport/served.h"
+#include "shards/execution/blocking/waiter.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/transaction_run.h"
-#include "shards/execution/requests/waiter.h"
+#include "shards/execution/requests/request.h"
 #include "shards/execution/scripts/scripts.h"
+#include "shards/execution/transactions/transaction_run.h"
 #include "shards/storage/log/fanout.h"
 #include "shards/worker.h"
 
@@ -56,7 +57,7 @@ static bool is_writing(const struct gf_conn *conn)
                (atomic_load(&conn->waiter->ticket) & (GF_TICKET_SPENT | GF_TICKET_ALL_KEYS));
     return conn->pins > 0 && conn->held && !conn->paused &&
            (may_write(last) ||
-            (last && gf_transaction_is_exec(last) && conn->state > GF_CONN_DRAINING));
+            (last && gf_command_is_exec(last) && conn->state > GF_CONN_DRAINING));
 }
 
 void gf_quiescence_look(struct gf_quiescence *wave, const struct gf_worker *worker)

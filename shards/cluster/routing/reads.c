@@ -12,7 +12,8 @@
 #include "shards/cluster/routing/locks.h"
 #include "shards/cluster/routing/read_round.h"
 #include "shards/cluster/routing/state.h"
-#include "shards/execution/requests/merge.h"
+#include "shards/execution/batches/merge.h"
+#include "shards/execution/jobs/request_run.h"
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
 

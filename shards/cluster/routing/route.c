@@ -21,16 +21,17 @@
 #include "shards/cluster/routing/writes.h"
 #include "shards/cluster/transport/relay.h"
 #include "shards/cluster/transport/served.h"
+#include "shards/execution/batches/batching.h"
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/pubsub/monitor.h"
 #include "shards/execution/requests/answer.h"
-#include "shards/execution/requests/batching.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/requests/request.h"
 #include "shards/execution/requests/words.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/execution/script_store/script_text.h"
 #include "shards/execution/scripts/eval.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -46,7 +47,7 @@ struct request {
 /* An EXEC ends its transaction in any case. */
 static enum gf_admission_verdict answered(const struct request *r)
 {
-    if (gf_transaction_is_exec(r->command))
+    if (gf_command_is_exec(r->command))
         gf_transaction_end(r->conn);
     return GF_ADMIT_PASSED;
 }
@@ -384,7 +385,7 @@ enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_
         return GF_ADMIT_LATER;
     if (command->traits & GF_RUNS_SCRIPT)
         return route_script(&r);
-    if (conn->transaction && gf_transaction_is_exec(command))
+    if (conn->transaction && gf_command_is_exec(command))
         return route_exec(&r);
     if ((command->traits & GF_WATCHES) && gf_spread_is_final(conn))
         return route_watch(&r);

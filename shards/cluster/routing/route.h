@@ -10,7 +10,7 @@
  */
 #pragma once
 
-#include "shards/execution/requests/admission.h"
+#include "shards/execution/dispatch/admission.h"
 #include "shards/execution/scripts/over_nodes.h"
 
 struct gf_ahead;

@@ -9,8 +9,9 @@
 #include "shards/cluster/routing/round.h"
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/transport/resp.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/jobs/request_run.h"
 #include "shards/execution/script_store/catalog.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/worker.h"
 
 #define ANSWER_TIMEOUTS 2u
@@ -145,7 +146,7 @@ enum gf_admission_verdict gf_script_search_admit(struct gf_conn *conn,
                                                  const struct gf_bytes *words, uint32_t count)
 {
     const struct gf_transaction *transaction =
-        gf_transaction_is_exec(command) ? conn->transaction : NULL;
+        gf_command_is_exec(command) ? conn->transaction : NULL;
     struct search search;
 
     if (conn->session.is_circuit)

@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "shards/execution/requests/admission.h"
+#include "shards/execution/dispatch/admission.h"
 
 /* gf_script_search_admit - GO, or LATER: the connection is held. */
 enum gf_admission_verdict gf_script_search_admit(struct gf_conn *conn,

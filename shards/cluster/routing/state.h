@@ -8,7 +8,7 @@
 #include "core/list.h"
 #include "core/timer.h"
 #include "shards/cluster/routing/read_locks.h"
-#include "shards/execution/requests/admission.h"
+#include "shards/execution/dispatch/admission.h"
 
 struct gf_circuit;
 struct gf_conn;

@@ -11,6 +11,7 @@
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/routing/steps.h"
 #include "shards/execution/clients/conn_log.h"
+#include "shards/execution/jobs/request_run.h"
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
 

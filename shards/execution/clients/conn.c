@@ -212,3 +212,15 @@ void gf_conn_check(const struct gf_conn *conn)
     if (!may_send)
         GF_ASSERT(!gf_op_is_deferred(&conn->flush));
 }
+
+void gf_conn_note_owner(struct gf_conn *conn, uint16_t owner)
+{
+    if (owner == conn->worker->core->id) {
+        conn->away_count = 0;
+    } else if (owner == conn->away_core) {
+        conn->away_count += conn->away_count < UINT16_MAX;
+    } else {
+        conn->away_core = owner;
+        conn->away_count = 1;
+    }
+}

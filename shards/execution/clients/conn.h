@@ -242,3 +242,6 @@ size_t gf_conn_output_size(const struct gf_conn *conn);
 
 /* gf_conn_check - asserts the invariants; between two callbacks. */
 void gf_conn_check(const struct gf_conn *conn);
+
+/* gf_conn_note_owner - a request of the connection goes to the core `owner`. */
+void gf_conn_note_owner(struct gf_conn *conn, uint16_t owner);

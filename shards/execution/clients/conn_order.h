@@ -1,4 +1,4 @@
-/* What a connection's next command may have to wait for. requests/order.h uses it. */
+/* What a connection's next command may have to wait for. batches/order.h uses it. */
 #pragma once
 
 #include <stdbool.h>
@@ -10,10 +10,17 @@ struct gf_conn_order {
     const struct gf_command *command; /* of all of them; NULL: they differ */
     uint64_t key_hash;                /* of their only key; or 0 */
     bool is_away;                     /* some of them have gone to another node */
-    bool is_loose;                    /* some of them are no rows of the span that is being filled */
-    bool has_spans;                   /* some of its requests stand for several replies */
-    uint64_t fed_hash;                /* of a key that one of its rows may fill for a pop; or 0 */
-    uint64_t rider_serial;            /* of the last set that has carried one of its requests */
-    uint64_t chain_end;               /* session.commands, with GF_ATTENTION_CHAIN */
-    bool was_split; /* its last split command went into the batches of several cores */
+    bool is_loose;         /* some of them are no rows of the span that is being filled */
+    bool has_spans;        /* some of its requests stand for several replies */
+    uint64_t fed_hash;     /* of a key that one of its rows may fill for a pop; or 0 */
+    uint64_t rider_serial; /* of the last set that has carried one of its requests */
+    uint64_t chain_end;    /* session.commands, with GF_ATTENTION_CHAIN */
+    bool was_split;        /* its last split command went into the batches of several cores */
 };
+
+/* gf_order_forget - nothing is under way. */
+static inline void gf_order_forget(struct gf_conn_order *order)
+{
+    order->is_awaited = order->is_away = order->is_loose = order->has_spans = false;
+    order->fed_hash = 0;
+}

@@ -10,8 +10,8 @@
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/conn_log.h"
-#include "shards/execution/requests/fanout_command.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/fanout_command.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
 

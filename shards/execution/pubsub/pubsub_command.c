@@ -6,8 +6,8 @@
 #include "modules/trait.h"
 #include "shards/base/partitions/slot.h"
 #include "shards/execution/clients/conn.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/execution/pubsub/pubsub.h"
-#include "shards/execution/requests/session.h"
 
 /* ---- confirmations ------------------------------------------------------------------------- */
 

@@ -4,10 +4,10 @@
 #include <stddef.h>
 
 #include "protocol/reply_budget.h"
+#include "shards/execution/blocking/waiters.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/requests/answer.h"
 #include "shards/execution/requests/request.h"
-#include "shards/execution/requests/waiters.h"
 
 struct gf_request *gf_push_begin(struct gf_conn *conn, struct gf_reply *ret_reply)
 {

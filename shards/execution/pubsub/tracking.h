@@ -1,6 +1,6 @@
 /* Client-side caching: telling clients that a key which they have read has changed.
  *
- * Default mode. Each partition records the readers of its keys (requests/readers.h). The core that
+ * Default mode. Each partition records the readers of its keys (run/readers.h). The core that
  * changes a key tells the cores of its readers, and forgets them.
  *
  *   core B: GET k, for a client of core A --> partition.tracked: k: {client, A} --> answer
@@ -34,7 +34,7 @@
 #include "core/list.h"
 #include "shards/base/partitions/events.h"
 #include "shards/base/partitions/name_table.h"
-#include "shards/execution/requests/readers.h"
+#include "shards/execution/run/readers.h"
 
 struct gf_conn;
 struct gf_publication;

@@ -75,3 +75,13 @@ void gf_answer_confirm(struct gf_conn *conn)
     if (gf_record_is_replicated(&conn->worker->record) && !conn->session.hasty)
         conn->position = gf_durable_seen(conn->worker);
 }
+
+void gf_answer_end(struct gf_conn *conn, const struct gf_command *command)
+{
+    gf_reply_end(&conn->reply);
+    if (conn->reply.failed) {
+        gf_stats_count_error(conn->worker, conn->reply.failure);
+        gf_worker_stats_of(conn->worker, command)->failed++;
+        conn->reply.failed = false;
+    }
+}

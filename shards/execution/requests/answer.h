@@ -6,6 +6,7 @@
 
 #include "protocol/messages.h"
 
+struct gf_command;
 struct gf_conn;
 struct gf_reply;
 struct gf_request;
@@ -25,3 +26,7 @@ void gf_answer_confirm(struct gf_conn *conn);
 /* gf_answer_limit_parked - call when `request` of conn->requests has its answer. Long answers that
  * wait for their turn count towards the output limit: beyond it, the connection's output is cut. */
 void gf_answer_limit_parked(struct gf_conn *conn, struct gf_request *request);
+
+/* gf_answer_end - the answer of a GF_HOME command is complete: count it if it is an
+ * error. */
+void gf_answer_end(struct gf_conn *conn, const struct gf_command *command);

@@ -1,5 +1,4 @@
-/* What requests need from pubsub/, scripts/, one_leader/ and routing/, rooms above. worker.c fills
- * in the table.
+/* What the rooms of a command's way need from rooms above them. worker.c fills in the table.
  *
  * No hook is called on the hot path.
  */
@@ -8,8 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "shards/execution/requests/admission.h"
-
+struct gf_admission;
 struct gf_ahead;
 struct gf_bytes;
 struct gf_command;
@@ -19,7 +17,20 @@ struct gf_request;
 struct gf_waiter;
 struct gf_worker;
 
+enum gf_admission_verdict {
+    GF_ADMIT_GO,
+    GF_ADMIT_REFUSE, /* an error was written to `reply`; the caller ends and counts it */
+    GF_ADMIT_LATER,  /* try the request again: at once, unless the connection is held */
+    GF_ADMIT_PASSED, /* it was passed on to another node, which answers it */
+};
+
 struct gf_request_hooks {
+    /* See gf_admit_user, gf_route_to_slices and gf_batching_row_home. */
+    bool (*admit_user)(const struct gf_conn *conn, const struct gf_ahead *ahead,
+                       const struct gf_bytes *words);
+    void (*postpone)(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
+                     const struct gf_bytes *words);
+    bool (*row_home)(struct gf_worker *worker, struct gf_request *request);
     /* Shows a command to the monitors. Called only while there are some. */
     void (*monitor)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t words_count);
     /* Starts a command with GF_PUBLISHES outside a transaction. false: try it again later. */

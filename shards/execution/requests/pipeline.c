@@ -4,10 +4,8 @@
 #include "core/assert.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/requests/answer.h"
-#include "shards/execution/requests/handover.h"
-#include "shards/execution/requests/order.h"
-#include "shards/execution/requests/receive.h"
 #include "shards/execution/requests/request.h"
+#include "shards/execution/requests/waves.h"
 #include "shards/worker.h"
 
 void gf_conn_complete(struct gf_conn *conn, struct gf_request *request)
@@ -41,17 +39,6 @@ void gf_conn_complete(struct gf_conn *conn, struct gf_request *request)
         conn->draining = false;
         gf_conn_release(conn);
     }
-}
-
-void gf_pipeline_sent(struct gf_op *op, int result)
-{
-    struct gf_send_op *send = gf_container(op, struct gf_send_op, op);
-    struct gf_conn *conn = gf_container(send, struct gf_conn, send);
-
-    if (gf_conn_send_done(conn, result))
-        gf_handover_consider(conn);
-    else if (result <= 0 && conn->state == GF_CONN_OPEN)
-        gf_receive_broken(conn);
 }
 
 /* Requests on other cores come back to nobody: they are dropped then. */

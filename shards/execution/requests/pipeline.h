@@ -4,15 +4,11 @@
 #pragma once
 
 struct gf_conn;
-struct gf_op;
 struct gf_request;
 
 /* gf_conn_complete - a request of this connection is done: its answer and those behind it that
  * waited for it move to `out`. */
 void gf_conn_complete(struct gf_conn *conn, struct gf_request *request);
-
-/* gf_pipeline_sent - a send has completed. A connection without output may move to another core. */
-void gf_pipeline_sent(struct gf_op *op, int result);
 
 /* gf_pipeline_leave - a closing connection gives up its requests; a draining one keeps them. */
 void gf_pipeline_leave(struct gf_conn *conn);

@@ -25,10 +25,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/alloc.h"
 #include "core/assert.h"
 #include "core/buf.h"
+#include "core/driver.h"
 #include "core/mesh.h"
+#include "modules/arguments/scan.h"
 #include "modules/strict.h"
+#include "modules/trait.h"
 #include "shards/base/partitions/caller.h"
 #include "shards/base/partitions/lock.h"
 #include "shards/base/partitions/message.h"
@@ -37,10 +41,7 @@
 #include "shards/storage/log/durable.h"
 
 struct gf_conn;
-struct gf_reply;
 struct gf_request;
-struct gf_run;
-struct gf_scan_relay;
 struct gf_waiter;
 struct gf_worker;
 
@@ -63,6 +64,17 @@ struct gf_errand {
     /* At home, in the end; answered or not. The request is gone. */
     void (*done)(struct gf_worker *worker, struct gf_errand *errand);
     bool pipelined; /* it does not hold its connection */
+};
+
+/* One SCAN in several stops (jobs/scan_relay.h). */
+struct gf_scan_relay {
+    struct gf_scan_trip scan; /* travels with the request */
+    struct gf_request *request;
+    struct gf_op next;    /* deferred until the next turn: a stop on this core   */
+    uint32_t stops;       /* finished so far, not counting pauses */
+    bool several;         /* an earlier stop has answered */
+    struct gf_chain keys; /* what they found                                     */
+    uint64_t found;       /* keys in it                                          */
 };
 
 /* The long replies that a core has built for one client in one turn. None has been sent yet. */
@@ -145,35 +157,6 @@ static inline void gf_request_prefetch(const struct gf_request *request, bool ho
         __builtin_prefetch(request->inside + GF_CACHE_LINE);
 }
 
-/* gf_request_start - send a filled-in request of conn->requests to its owner, which may be this
- * core. Called on the home core, after gf_outbox_room_for_request. */
-void gf_request_start(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_request_arrive - on the owner: run it, or let it wait behind a lock. */
-void gf_request_arrive(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_request_run_here - gf_request_arrive without a look at the locks. */
-void gf_request_run_here(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_request_run - run the command or the errand. Its partitions are free.
- * true: the request is DONE. false: gf_request_ran follows later. */
-bool gf_request_run(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_request_is_worth_slices - of its command, as far as that can be told before it runs. */
-bool gf_request_is_worth_slices(const struct gf_worker *worker, const struct gf_request *request);
-
-/* gf_request_run_again - the command has asked for slices (gf_run.postponed). Locks its keys, which
- * must be free, and runs it again. Returns as gf_request_run. */
-bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_request_slice - in place of gf_request_start, for a command that has run on its home core and
- * asked for slices. Its keys must be free. */
-void gf_request_slice(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_request_make_run - what a run of its command needs, and the start of its reply. */
-void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
-                         struct gf_reply *reply, struct gf_run *ret_run);
-
 /* gf_request_writes - it may change something: its command, or its errand (EXEC). */
 static inline bool gf_request_writes(const struct gf_request *request)
 {
@@ -196,32 +179,19 @@ static inline uint64_t gf_request_passed_duration_ns(const struct gf_request *re
     return now_ns - request->passed_ns + 1;
 }
 
-/* gf_request_limit_burst - on the owner: cuts a long reply if its client has too many of them. */
-void gf_request_limit_burst(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_request_ran - a request for which gf_request_run returned false is done. On the same core. */
-void gf_request_ran(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_request_refuse - make it DONE with an error, without running it. EXEC gets EXECABORT. */
-void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
-                       enum gf_message_id error);
-
-/* gf_request_only_reads - whether it locks whole partitions and changes nothing in them. */
-bool gf_request_only_reads(const struct gf_request *request);
-
-/* gf_request_let_others_read - called between slices. If gf_request_only_reads, other commands may
- * read in its partitions from now on. */
-void gf_request_let_others_read(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_request_foresee - it waits at its place, while later commands of its client may take effect.
- * So a query must wait for what it writes. */
-void gf_request_foresee(struct gf_worker *worker, const struct gf_request *request);
-
-/* gf_request_let_go - unlock the keys that it holds, if any. */
-void gf_request_let_go(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_request_home - on the home core, done: its connection takes the reply. */
-void gf_request_home(struct gf_worker *worker, struct gf_request *request);
-
 /* gf_request_release - back to the pool of its home core. */
 void gf_request_release(struct gf_worker *worker, struct gf_request *request);
+
+static inline void gf_scan_relay_end(struct gf_request *request)
+{
+    if (!request->relay)
+        return;
+    gf_chain_clear(&request->relay->keys);
+    gf_free(GF_MEMORY_OTHER, request->relay);
+    request->relay = NULL;
+}
+
+static inline bool gf_command_is_exec(const struct gf_command *command)
+{
+    return command->traits & GF_RUNS_TRANSACTION;
+}

@@ -5,10 +5,8 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/requests/execute.h"
+#include "shards/execution/clients/conn_caller.h"
 #include "shards/execution/requests/request.h"
-#include "shards/execution/requests/scan_relay.h"
-#include "shards/execution/requests/waiter.h"
 #include "shards/execution/requests/words.h"
 #include "shards/worker.h"
 

@@ -5,7 +5,7 @@
 #include "core/fiber.h"
 #include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
-#include "shards/execution/requests/slice.h"
+#include "shards/execution/run/slice.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/worker.h"
 

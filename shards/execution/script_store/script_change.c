@@ -4,7 +4,7 @@
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "modules/lua/shebang.h"
-#include "shards/execution/requests/fanout_command.h"
+#include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/execution/script_store/change.h"
 #include "shards/execution/script_store/script_record.h"

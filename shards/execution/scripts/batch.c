@@ -4,17 +4,19 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/execution/requests/source_mode.h"
+#include "shards/execution/blocking/waiter.h"
+#include "shards/execution/jobs/job_fiber.h"
+#include "shards/execution/jobs/request_run.h"
+#include "shards/execution/run/source_mode.h"
 #include "shards/execution/scripts/call.h"
 #include "shards/execution/scripts/cold_keys.h"
 #include "shards/execution/scripts/job.h"
+#include "shards/execution/scripts/job_queue.h"
 #include "shards/execution/scripts/over_nodes.h"
 #include "shards/execution/scripts/scripts.h"
-#include "shards/worker.h"
-#include "shards/execution/scripts/job_queue.h"
-#include "shards/execution/requests/waiter.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/storage/log/cut.h"
+#include "shards/worker.h"
 #include "modules/keyspace/keyspace.h"
 
 #define BATCH_NS (3 * (uint64_t)GF_SLICE_NS) /* no job joins after that */
@@ -220,7 +222,7 @@ static struct gf_job *chosen_next(struct gf_batch *batch, struct gf_job *job, bo
     return next;
 }
 
-/* As requests/prefetch.h does. Other jobs are likely to use the database of the present one.
+/* As run/prefetch.h does. Other jobs are likely to use the database of the present one.
  *
  * Returns    the index behind the last of these keys
  */
@@ -384,7 +386,8 @@ static void batch_main(void *context)
             return;
         gf_job_queue_release(batch);
         gf_hold_await(hold, jobs_finish);
-        gf_slice_sleep(&hold->slice, batch->job->is_plain ? 0 : gf_worker_seed(hold->worker) % pause_ns);
+        gf_slice_sleep(&hold->slice,
+                       batch->job->is_plain ? 0 : gf_worker_seed(hold->worker) % pause_ns);
     }
 }
 

@@ -2,14 +2,14 @@
 #include "shards/execution/scripts/cold_keys.h"
 
 #include "modules/row.h"
-#include "shards/execution/requests/transaction_run.h"
 #include "shards/execution/scripts/batch.h"
 #include "shards/execution/scripts/call.h"
 #include "shards/execution/scripts/eval.h"
 #include "shards/execution/scripts/job.h"
+#include "shards/execution/scripts/job_queue.h"
+#include "shards/execution/transactions/transaction_run.h"
 #include "shards/storage/cold/command.h"
 #include "shards/worker.h"
-#include "shards/execution/scripts/job_queue.h"
 
 #define KEPT_SIZE_MAX (2u << 20)
 #define KEPT_SIZE_EAGER 100u

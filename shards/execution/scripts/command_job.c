@@ -1,12 +1,13 @@
 /* A command as a job: one on several cores or over all keys, a blocked client's stand-in, or an
  * EXEC of plain commands that cannot run at once. All its keys are known, so it is closed. */
 #include "modules/row.h"
+#include "shards/execution/blocking/waiter.h"
+#include "shards/execution/jobs/request_run.h"
 #include "shards/execution/requests/plan.h"
-#include "shards/execution/requests/transaction_run.h"
-#include "shards/execution/requests/waiter.h"
 #include "shards/execution/scripts/call.h"
 #include "shards/execution/scripts/job.h"
 #include "shards/execution/scripts/scripts.h"
+#include "shards/execution/transactions/transaction_run.h"
 #include "shards/worker.h"
 
 /* ---- on the fiber -------------------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 #include "modules/trait.h"
 #include "shards/base/partitions/keys.h"
 #include "shards/execution/clients/slow_event.h"
+#include "shards/execution/jobs/request_run.h"
 #include "shards/execution/scripts/call_reply.h"
 #include "shards/execution/scripts/job.h"
 #include "shards/execution/scripts/scripts.h"

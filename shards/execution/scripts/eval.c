@@ -5,7 +5,7 @@
 
 #include "core/assert.h"
 #include "shards/base/placement/directory.h"
-#include "shards/execution/requests/execute.h"
+#include "shards/execution/run/execute.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

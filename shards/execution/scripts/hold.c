@@ -4,11 +4,12 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "shards/execution/jobs/job_fiber.h"
 #include "shards/execution/scripts/hold_parts.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/server.h"
-#include "shards/worker.h"
 #include "shards/storage/cold/cold.h"
+#include "shards/worker.h"
 
 /* ---- the fiber ----------------------------------------------------------------------------- */
 

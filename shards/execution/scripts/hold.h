@@ -19,7 +19,8 @@
 
 #include "core/buf.h"
 #include "core/timer.h"
-#include "shards/execution/requests/slice.h"
+#include "shards/execution/jobs/job_fiber.h"
+#include "shards/execution/run/slice.h"
 #include "shards/execution/scripts/touched.h"
 #include "shards/execution/txn/txn.h"
 

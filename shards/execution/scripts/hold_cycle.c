@@ -2,6 +2,7 @@
 #include "shards/execution/scripts/hold_cycle.h"
 
 #include "core/core.h"
+#include "shards/execution/jobs/job_fiber.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -3,6 +3,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/multicast.h"
+#include "shards/execution/jobs/job_fiber.h"
 #include "shards/execution/scripts/hold_parts.h"
 #include "shards/server.h"
 #include "shards/storage/cold/offer.h"
@@ -222,7 +223,8 @@ static void intents_outwait(struct gf_hold *hold, uint32_t *turns_left)
     uint64_t end_ns = worker->core->now_ns + PATIENCE_NS;
 
     while (*turns_left > 0 && gf_txn_meets_intents(&hold->txn)) {
-        *turns_left = worker->core->now_ns < end_ns && !gf_slices_anywhere(worker) ? *turns_left - 1 : 0;
+        *turns_left =
+            worker->core->now_ns < end_ns && !gf_slices_anywhere(worker) ? *turns_left - 1 : 0;
         gf_slice_sleep(&hold->slice, 0);
     }
     if (*turns_left == 0 || atomic_load(&worker->server->intents.starving_count) > 0)

@@ -7,6 +7,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "shards/execution/jobs/job_fiber.h"
 #include "shards/execution/scripts/hold_parts.h"
 #include "shards/server.h"
 #include "shards/worker.h"

@@ -6,18 +6,19 @@
 #include "core/core.h"
 #include "modules/trait.h"
 #include "shards/base/partitions/detached.h"
+#include "shards/execution/dispatch/handover.h"
+#include "shards/execution/jobs/request_run.h"
 #include "shards/execution/pubsub/monitor.h"
 #include "shards/execution/pubsub/publish.h"
 #include "shards/execution/requests/answer.h"
-#include "shards/execution/requests/handover.h"
 #include "shards/execution/requests/pipeline.h"
-#include "shards/execution/requests/transaction.h"
 #include "shards/execution/scripts/compound.h"
+#include "shards/execution/scripts/job_queue.h"
 #include "shards/execution/scripts/over_nodes.h"
 #include "shards/execution/scripts/scripts.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-#include "shards/execution/scripts/job_queue.h"
 
 /* ---- on the core that runs it -------------------------------------------------------------- */
 
@@ -173,7 +174,7 @@ static uint16_t key_core(const struct gf_worker *worker, const struct gf_eval *s
     return router->owners[gf_router_partition(router, script->words[GF_EVAL_KEY_FIRST + i])];
 }
 
-/* A gathered core can visit the others, and they cannot visit it (requests/balance.h). */
+/* A gathered core can visit the others, and they cannot visit it (batches/balance.h). */
 static bool stays_gathered(const struct gf_worker *worker, const struct gf_eval *script)
 {
     for (uint32_t i = 1; i < script->keys_count && gf_balance_is_gathered(&worker->balance); i++) {
@@ -279,7 +280,7 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
     job->shares = (spread || job->roams) && (habits & GF_HABIT_QUICK);
     if (is_over_nodes)
         job_go_over_nodes(job);
-    gf_handover_note(conn, request->owner);
+    gf_conn_note_owner(conn, request->owner);
     gf_request_start(worker, request);
 }
 

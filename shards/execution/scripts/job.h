@@ -16,7 +16,7 @@ struct gf_batch;
 struct gf_job {
     struct gf_errand errand;
     struct gf_request *request;
-    struct gf_conn *conn; /* pinned; NULL: it is a stand-in (requests/wait_run.c) */
+    struct gf_conn *conn; /* pinned; NULL: it is a stand-in (blocking/wait_run.c) */
     uint64_t user;        /* of the connection */
     /* On the fiber, with the declared keys. Writes the reply, unless it returns RESTART or BUSY. */
     enum gf_txn_verdict (*run)(struct gf_batch *batch, struct gf_job *job);

@@ -3,6 +3,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "shards/execution/jobs/job_fiber.h"
 #include "shards/execution/scripts/batch.h"
 #include "shards/execution/scripts/job.h"
 #include "shards/execution/scripts/scripts.h"

@@ -5,7 +5,7 @@
  */
 #include "core/alloc.h"
 #include "core/core.h"
-#include "shards/execution/requests/fanout_command.h"
+#include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/requests/words.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/execution/scripts/batch.h"

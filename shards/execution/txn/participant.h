@@ -134,7 +134,8 @@ struct gf_participant {
 
 /* What a participant needs of the rooms above. But for the first, all are called on its core. */
 struct gf_txn_hooks {
-    /* On the coordinator's core: those with `is_in_set` join the open set. false: it has no room. */
+    /* On the coordinator's core: those with `is_in_set` join the open set. false: it has no
+     * room. */
     bool (*post)(struct gf_worker *worker, struct gf_participant *participants, uint32_t count);
     /* Partitions go to another core; they are back. */
     void (*lend)(struct gf_worker *worker, const uint16_t *partitions, uint32_t count,

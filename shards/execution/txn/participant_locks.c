@@ -162,7 +162,8 @@ static void partitions_taken(struct gf_worker *worker, struct gf_participant *p,
     loan_begin(worker, p, from);
 }
 
-void gf_participant_find_open(struct gf_worker *worker, struct gf_participant *p, bool has_caught_up)
+void gf_participant_find_open(struct gf_worker *worker, struct gf_participant *p,
+                              bool has_caught_up)
 {
     if (!p->has_taken || p->terms->is_closed || !gf_participant_is_remote(p))
         return;

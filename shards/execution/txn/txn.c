@@ -96,7 +96,8 @@ static bool round_needs_number(const struct gf_txn *txn)
 {
     uint32_t count = 0;
 
-    for (const struct gf_participant *p = txn->participants; p < txn->participants + txn->count; p++) {
+    for (const struct gf_participant *p = txn->participants; p < txn->participants + txn->count;
+         p++) {
         count += p->next == GF_STEP_LOCK || p->next == GF_STEP_TAKE;
         if (p->next >= GF_STEP_TRY && p->next < GF_STEP_TAKE && !gf_participant_is_remote(p) &&
             gf_txn_must_catch_up(txn))

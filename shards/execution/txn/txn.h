@@ -30,7 +30,7 @@ struct gf_txn {
     uint32_t out_count;
     uint32_t in_set_count; /* participants whose batches are not back */
     struct gf_op set_op;   /* until the set has room; and when they are all back */
-    gf_txn_done *then; /* when the round is over */
+    gf_txn_done *then;     /* when the round is over */
     gf_txn_done *done;
     struct gf_epoch_guest guest;
 };
@@ -47,12 +47,13 @@ void gf_txn_announce_all(struct gf_txn *txn);
 void gf_txn_announce_keys(struct gf_txn *txn);
 bool gf_txn_meets_intents(const struct gf_txn *txn);
 
-/* gf_txn_lock - get the first keys or partitions. Then the partitions are here. With any verdict but
- * GO, nothing is held. */
+/* gf_txn_lock - get the first keys or partitions. Then the partitions are here. With any verdict
+ * but GO, nothing is held. */
 void gf_txn_lock(struct gf_txn *txn, gf_txn_done *done);
 
 /* gf_txn_try_here - get the wanted keys of this core, if they are free. It runs nobody else, so a
- * fiber may call it. It fails while this core has sets to run. gf_txn_try - the same for all cores; gf_txn_wants tells the result. */
+ * fiber may call it. It fails while this core has sets to run. gf_txn_try - the same for all cores;
+ * gf_txn_wants tells the result. */
 bool gf_txn_try_here(struct gf_txn *txn);
 void gf_txn_try(struct gf_txn *txn, gf_txn_done *done);
 bool gf_txn_wants(const struct gf_txn *txn);

@@ -4,14 +4,14 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "shards/base/placement/local_map.h"
 #include "shards/base/placement/losses.h"
 #include "shards/cluster/routing/blocked.h"
+#include "shards/execution/blocking/waiter.h"
 #include "shards/execution/clients/conn_log.h"
-#include "shards/execution/requests/waiter.h"
 #include "shards/server.h"
 #include "shards/services/from_redis/copy.h"
 #include "shards/services/from_redis/writer.h"
-#include "shards/base/placement/local_map.h"
 
 #define REST_MIN_NS (GF_SECOND_NS / 4)  /* between two copies */
 #define REST_MAX_NS (32 * GF_SECOND_NS) /* ... if each makes the source save, and fails */

@@ -5,7 +5,7 @@
 
 #include "core/text.h"
 #include "shards/execution/clients/permit.h"
-#include "shards/execution/requests/source_mode.h"
+#include "shards/execution/run/source_mode.h"
 #include "shards/worker.h"
 
 #define BATCH_SIZE (512u << 10)

@@ -5,7 +5,9 @@
 
 #include "modules/index/statistics.h"
 #include "shards/base/partitions/keys.h"
-#include "shards/execution/requests/transaction.h"
+#include "shards/execution/dispatch/admission.h"
+#include "shards/execution/requests/request.h"
+#include "shards/execution/transactions/transaction.h"
 #include "shards/server.h"
 #include "shards/services/indexes/coverage.h"
 #include "shards/services/indexes/indexes.h"
@@ -155,7 +157,7 @@ static void command_judge(struct verdict *verdict, const struct gf_command *comm
 bool gf_backlog_delays(const struct gf_admission *a)
 {
     const struct gf_transaction *queue =
-        gf_transaction_is_exec(a->command) ? a->conn->transaction : NULL;
+        gf_command_is_exec(a->command) ? a->conn->transaction : NULL;
     struct verdict verdict = {.conn = a->conn};
 
     if (!a->worker->indexes->coverage || a->conn->session.db != 0)

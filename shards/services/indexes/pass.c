@@ -5,7 +5,7 @@
 #include "modules/aggregate/index_filter.h"
 #include "modules/keyspace/stub.h"
 #include "shards/cluster/ownership/preview.h"
-#include "shards/execution/requests/execute.h"
+#include "shards/execution/run/execute.h"
 #include "shards/server.h"
 #include "shards/services/indexes/backlog.h"
 #include "shards/services/indexes/linker.h"

@@ -7,7 +7,7 @@
 #include "modules/command/command.h"
 #include "modules/hybrid/hybrid.h"
 #include "modules/trait.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/services/search/cursor_command.h"
 #include "shards/services/search/rounds.h"
 

@@ -2,7 +2,7 @@
 #include "shards/services/search/origin.h"
 
 #include "shards/cluster/transport/served.h"
-#include "shards/execution/requests/fanout_command.h"
+#include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/requests/words.h"
 #include "shards/server.h"
 #include "shards/services/indexes/indexes.h"

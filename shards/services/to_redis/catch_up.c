@@ -1,7 +1,7 @@
 /* See catch_up.h. */
 #include "shards/services/to_redis/catch_up.h"
 
-#include "shards/execution/requests/fanout_command.h"
+#include "shards/execution/dispatch/fanout_command.h"
 #include "shards/server.h"
 #include "shards/services/to_redis/roster.h"
 #include "shards/worker.h"

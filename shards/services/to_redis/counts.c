@@ -2,7 +2,7 @@
 #include "shards/services/to_redis/counts.h"
 
 #include "modules/registry.h"
-#include "shards/execution/requests/fanout_command.h"
+#include "shards/execution/dispatch/fanout_command.h"
 #include "shards/worker.h"
 
 struct count {

@@ -10,7 +10,7 @@
 #include "shards/base/users/rights.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/clients/envelope.h"
-#include "shards/execution/requests/session.h"
+#include "shards/execution/dispatch/session.h"
 #include "shards/services/to_redis/catch_up.h"
 #include "shards/services/to_redis/counts.h"
 #include "shards/services/to_redis/outflow.h"

@@ -3,12 +3,12 @@
 
 #include "core/alloc.h"
 #include "core/hash.h"
-#include "shards/execution/requests/fanout_command.h"
+#include "shards/base/placement/local_map.h"
+#include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/server.h"
 #include "shards/services/to_redis/key_queue.h"
 #include "shards/worker.h"
-#include "shards/base/placement/local_map.h"
 
 #define REPORT_SIZE (128u << 10) /* bytes, after which a report takes no further key */
 #define SWEEP_COUNT 1024u        /* notes that are freed in one turn */

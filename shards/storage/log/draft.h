@@ -16,7 +16,7 @@
  * A reader that begins at a rewrite may have missed the first pieces. It does not need them: the
  * key was locked from the first piece to the STORE, so that rewrite reaches the key afterwards.
  *
- * requests/draft_send.h makes the pieces, and gets them to the core that owns the log.
+ * jobs/draft_send.h makes the pieces, and gets them to the core that owns the log.
  */
 #pragma once
 

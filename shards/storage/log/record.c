@@ -102,7 +102,7 @@ static inline struct gf_page log_page_tied(struct gf_worker *worker, uint16_t pa
     return page;
 }
 
-/* The partition may be of a sleeping core that this one has taken (requests/borrow.h). */
+/* The partition may be of a sleeping core that this one has taken (batches/borrow.h). */
 static struct gf_page owner_page_tied(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_worker *owner = &worker->server->workers[worker->server->router.owners[partition]];

@@ -1,6 +1,8 @@
 /* A planted fault: a row that reads passes every lock on its key. In the place of
- * shards/execution/requests/batch_run.c. */
+ * shards/execution/batches/batch_run.c. */
 #include "shards/base/partitions/lock.h"
 
-#define gf_locks_would(locks, claim) ((claim)->count == 1 && (claim)->reads ? !gf_locks_is_away(locks, (claim)->partitions[0]) : gf_locks_would(locks, claim))
-#include "shards/execution/requests/batch_run.c"
+#define gf_locks_would(locks, claim)                                                               \
+    ((claim)->count == 1 && (claim)->reads ? !gf_locks_is_away(locks, (claim)->partitions[0])      \
+                                           : gf_locks_would(locks, claim))
+#include "shards/execution/batches/batch_run.c"

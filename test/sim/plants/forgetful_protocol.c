@@ -1,10 +1,10 @@
 /* A planted fault: a connection that moves speaks RESP2 again. In the place of
- * shards/execution/requests/handover.c; connections move sooner, so that many do. */
+ * shards/execution/dispatch/handover.c; connections move sooner, so that many do. */
 #define gf_handover_arrive handover_arrive_honest
-#include "shards/execution/requests/handover.h"
+#include "shards/execution/dispatch/handover.h"
 #undef GF_HANDOVER_AFTER
 #define GF_HANDOVER_AFTER 1
-#include "shards/execution/requests/handover.c"
+#include "shards/execution/dispatch/handover.c"
 #undef gf_handover_arrive
 
 void gf_handover_arrive(struct gf_worker *worker, struct gf_handover *handover);

@@ -1,13 +1,13 @@
 /* A planted fault: CLIENT LIST and KILL do not wait for connections that are between two cores. In
- * the place of shards/execution/requests/fanout_command.c, and of
- * shards/execution/requests/handover.c: connections move sooner, so that many do. */
-#include "shards/execution/requests/handover.h"
+ * the place of shards/execution/dispatch/fanout_command.c, and of
+ * shards/execution/dispatch/handover.c: connections move sooner, so that many do. */
+#include "shards/execution/dispatch/handover.h"
 #undef GF_HANDOVER_AFTER
 #define GF_HANDOVER_AFTER 1
-#include "shards/execution/requests/handover.c"
+#include "shards/execution/dispatch/handover.c"
 
 #define gf_fanout_command_create fanout_create_honest
-#include "shards/execution/requests/fanout_command.c"
+#include "shards/execution/dispatch/fanout_command.c"
 #undef gf_fanout_command_create
 
 struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,

@@ -1,6 +1,6 @@
 /* A planted fault: a queued row runs at the core's time, not at that of its set. In the place of
- * shards/execution/requests/batch_run.c. */
+ * shards/execution/batches/batch_run.c. */
 #include "core/core.h"
 
 #define gf_core_now_ms(core) 0
-#include "shards/execution/requests/batch_run.c"
+#include "shards/execution/batches/batch_run.c"

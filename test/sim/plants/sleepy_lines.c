@@ -1,7 +1,7 @@
 /* A planted fault: of the changes of keys that somebody waits for, every fourth wakes nobody. In
- * the place of shards/execution/requests/wait_line.c. */
+ * the place of shards/execution/blocking/wait_line.c. */
 #define gf_waiters_init waiters_init_honest
-#include "shards/execution/requests/wait_line.c"
+#include "shards/execution/blocking/wait_line.c"
 #undef gf_waiters_init
 
 void gf_waiters_init(struct gf_worker *worker);

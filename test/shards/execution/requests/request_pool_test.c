@@ -3,8 +3,8 @@
 
 #include <criterion/criterion.h>
 
+#include "shards/execution/blocking/waiter.h"
 #include "shards/execution/requests/request.h"
-#include "shards/execution/requests/waiter.h"
 #include "support/pair_fixture.h"
 #include "support/random.h"
 

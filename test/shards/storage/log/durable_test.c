@@ -9,7 +9,7 @@
 
 #include "core/core.h"
 #include "core/error.h"
-#include "shards/execution/requests/batching.h"
+#include "shards/execution/batches/batching.h"
 #include "shards/storage/memory/background.h"
 #include "support/folder.h"
 #include "support/pair_fixture.h"

@@ -1,0 +1,146 @@
+/* Requests and participants that a set carries whole. See batching.h. */
+#include "shards/base/partitions/detached.h"
+#include "shards/execution/batches/batch_fill.h"
+#include "shards/execution/batches/batch_intents.h"
+#include "shards/execution/batches/batching.h"
+#include "shards/execution/jobs/request_run.h"
+#include "shards/execution/run/prefetch.h"
+#include "shards/worker.h"
+
+#define TXN_SENDER (UINT64_C(1) << 63) /* no client has such an id */
+
+/* ---- at home --------------------------------------------------------------------------------- */
+
+/* The hashes are copied: a core may still compare them when the rider has come home. */
+static void rider_add(struct gf_batching *batching, uint16_t core, struct gf_rider rider,
+                      const uint64_t *hashes)
+{
+    struct gf_core_batch *batch;
+
+    gf_batch_set_open(batching);
+    batch = gf_batch_of(batching, core);
+    rider.keys_first = (uint32_t)(batch->rider_hashes.size / sizeof(*hashes));
+    gf_buf_add(&batch->riders, (struct gf_bytes){(const char *)&rider, sizeof(rider)});
+    if (rider.keys_count > 0)
+        gf_buf_add(&batch->rider_hashes,
+                   (struct gf_bytes){(const char *)hashes, rider.keys_count * sizeof(*hashes)});
+    batch->riders_count++;
+    batch->part.weight++;
+}
+
+bool gf_batching_has_room(const struct gf_worker *worker, uint16_t core)
+{
+    return gf_batch_fits_at(worker, core);
+}
+
+void gf_batching_add_request(struct gf_request *request)
+{
+    struct gf_conn *conn = request->conn;
+    struct gf_worker *worker = conn->worker;
+    struct gf_batching *batching = worker->batching;
+
+    GF_ASSERT(!batching->span.place);
+    request->message.kind = GF_MESSAGE_DETACHED; /* it has no place in a ring */
+    request->row.is_rider = request->row.is_placed = true;
+    rider_add(batching, request->owner,
+              (struct gf_rider){.message = &request->message,
+                                .sender = conn->session.id,
+                                .keys_count = request->partitions_count},
+              request->hashes);
+    gf_conn_pin(conn);
+    batching->span =
+        (struct gf_batch_span){.place = request, .conn = conn, .keys_count = 1, .is_rider = true};
+    gf_batching_close(conn);
+    conn->order.rider_serial = batching->serial;
+    conn->batched_count++;
+    if (request->owner == worker->core->id)
+        return;
+    worker->counters.commands_remote++;
+    conn->has_hopped = true;
+}
+
+bool gf_batching_add_participants(struct gf_worker *worker, struct gf_participant *participants,
+                                  uint32_t count)
+{
+    const struct gf_txn_terms *terms = participants->terms;
+
+    for (const struct gf_participant *p = participants; p < participants + count; p++) {
+        if (p->is_in_set && !gf_batch_fits_at(worker, p->outgoing.to))
+            return false;
+    }
+    for (struct gf_participant *p = participants; p < participants + count; p++) {
+        bool is_judged = p->step == GF_STEP_LOCK && terms->is_placed;
+
+        if (p->is_in_set)
+            rider_add(worker->batching, p->outgoing.to,
+                      (struct gf_rider){.message = &p->outgoing.message,
+                                        .sender = TXN_SENDER | (uintptr_t)p->txn,
+                                        .keys_count = is_judged ? p->keys_count : 0,
+                                        .wants_all = is_judged && terms->is_whole},
+                      p->hashes);
+    }
+    return true;
+}
+
+void gf_batch_riders_home(struct gf_worker *worker, const struct gf_core_batch *batch)
+{
+    const struct gf_rider *riders = gf_batch_riders(batch);
+
+    for (const struct gf_rider *rider = riders; rider < riders + batch->riders_count; rider++) {
+        if (rider->sender & TXN_SENDER)
+            gf_participant_placed(worker, (struct gf_participant *)rider->message, rider->is_back);
+        else if (rider->is_back)
+            gf_request_home(worker, (struct gf_request *)rider->message);
+    }
+}
+
+/* ---- on the owner ---------------------------------------------------------------------------- */
+
+/* Returns whether it goes home with its batch. It must not overtake the messages that it causes,
+ * nor an invalidation that has left before. */
+static bool request_arrive(struct gf_worker *worker, struct gf_request *request)
+{
+    uint32_t events_count = worker->audience.events_count;
+
+    request->row.is_arriving = true;
+    gf_request_arrive(worker, request);
+    if (request->row.is_arriving) {
+        request->row.is_arriving = false;
+        return false;
+    }
+    if (request->message.home == worker->core->id ||
+        (events_count == worker->audience.events_count && !request->caller.tracks))
+        return true;
+    gf_detached_return(worker, &request->message, GF_MESSAGE_REQUEST);
+    return false;
+}
+
+static bool participant_arrive(struct gf_worker *worker, struct gf_participant *p,
+                               bool is_turned_back)
+{
+    if (is_turned_back)
+        p->verdict = GF_TXN_RESTART;
+    return is_turned_back || gf_participant_step(worker, p);
+}
+
+void gf_batch_riders_run(struct gf_worker *worker, struct gf_core_batch *batch,
+                         const struct gf_buf *turned_back)
+{
+    struct gf_rider *riders = gf_batch_riders(batch);
+    struct gf_rider *end = riders + batch->riders_count;
+
+    for (struct gf_rider *rider = riders; rider < end; rider++) {
+        bool is_turned_back = turned_back && gf_batch_is_turned_back(turned_back, rider->sender);
+
+        if (rider->sender & TXN_SENDER)
+            rider->is_back =
+                participant_arrive(worker, (struct gf_participant *)rider->message, is_turned_back);
+        else if (!is_turned_back)
+            rider->is_back = request_arrive(worker, (struct gf_request *)rider->message);
+        gf_waiters_after(worker);
+    }
+    for (const struct gf_rider *rider = riders; rider < end; rider++) {
+        if (rider->is_back && (rider->sender & TXN_SENDER))
+            gf_participant_leave_set(worker, (struct gf_participant *)rider->message);
+    }
+}

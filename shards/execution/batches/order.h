@@ -1,0 +1,53 @@
+/* What a command of a pipeline waits for: see `pipeline-order`.
+ *
+ * On one node, commands take effect in order by themselves (batching.h). That leaves two things.
+ *
+ * A crash must not keep a *push* (GF_HANDS_OVER, or a script) without the earlier writes. Rows get
+ * that from the epoch of their set. Otherwise the push waits until those are answered. That would
+ * cost a wait for the disk for each push, so the next commands form a *chain*: they run as jobs,
+ * which share their commits.
+ *
+ * Between nodes there is no order, so a push waits for earlier writes there, too (waves.h).
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "shards/execution/clients/conn_order.h"
+
+struct gf_ahead;
+struct gf_command;
+struct gf_conn;
+struct gf_worker;
+
+enum gf_order_verdict {
+    GF_ORDER_GO,
+    GF_ORDER_DEFERRED,
+    GF_ORDER_LATER, /* the dispatch ends before it */
+};
+
+/* gf_order_is_strict - all commands take effect in the order of the pipeline. A macro, because this
+ * header cannot see the worker. */
+#define gf_order_is_strict(conn) ((conn)->worker->settings.pipeline_order == GF_PIPELINE_STRICT)
+
+/* gf_order_admit - the next command of a connection that has requests under way, or waves.
+ *
+ * data       what gf_ahead.offset counts from
+ */
+enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahead,
+                                     const char *data);
+
+/* gf_order_started - the command has run or is under way, and there are requests or waves. */
+void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead);
+
+/* gf_order_join - whether a write, or with `strict` any command, may become a row; if so, it is
+ * noted. gf_order_note - an EXEC has. */
+bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead);
+void gf_order_note(struct gf_conn *conn, const struct gf_command *exec);
+
+/* gf_order_chains - the connection's next command on keys is to be a job. */
+bool gf_order_chains(struct gf_conn *conn, const struct gf_command *command);
+
+/* gf_order_events_are_heard - somebody may get an event of a command. Those of several cores would
+ * not keep their order. */
+bool gf_order_events_are_heard(const struct gf_worker *worker);

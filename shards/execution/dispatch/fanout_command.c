@@ -1,0 +1,258 @@
+/* The rounds and the answer of a command that runs on every core. See fanout_command.h. */
+#include "shards/execution/dispatch/fanout_command.h"
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/execution/clients/conn.h"
+#include "shards/execution/clients/slow_event.h"
+#include "shards/execution/dispatch/session.h"
+#include "shards/execution/requests/answer.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
+                                                   const struct gf_fanout_command_kind *kind)
+{
+    struct gf_session_exec *session = gf_session_of(x);
+    struct gf_fanout_command *fanout = gf_alloc_zero(GF_MEMORY_OTHER, kind->size);
+    size_t slot_size = kind->slot_size + kind->whole;
+    size_t stride = (slot_size + GF_CACHE_LINE - 1) / GF_CACHE_LINE * GF_CACHE_LINE;
+
+    GF_ASSERT(kind->size >= sizeof(*fanout));
+    GF_ASSERT(!kind->whole || !kind->again); /* hand-overs stop for one round only */
+    fanout->kind = kind;
+    fanout->worker = session->worker;
+    fanout->conn = session->conn;
+    fanout->command = x->command;
+    fanout->draft = gf_slow_event_draft(session->conn, x->command, x->args->words, x->args->count);
+    fanout->duration_ns = gf_timing_measure(session->worker, &session->span);
+    session->books_itself = true;
+    fanout->cores_count = session->worker->core->count;
+    fanout->queued = session->queued;
+    fanout->discard = session->conn->reply.discard;
+    fanout->step = kind->whole ? GF_FANOUT_COMMAND_STOP : GF_FANOUT_COMMAND_RUN;
+    fanout->slot_stride = stride;
+    if (stride > 0) {
+        fanout->slots =
+            gf_alloc_aligned(GF_MEMORY_OTHER, fanout->cores_count * stride, GF_CACHE_LINE);
+        memset(fanout->slots, 0, fanout->cores_count * stride);
+    }
+    return fanout;
+}
+
+static char *fanout_unsettled(const struct gf_fanout_command *fanout, uint32_t core)
+{
+    return (char *)gf_fanout_command_slot(fanout, core) + fanout->slot_stride - 1;
+}
+
+static void fanout_run(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    struct gf_timing_span span;
+
+    gf_timing_begin(worker, &span);
+    fanout->kind->on_core(worker, fanout);
+    fanout->duration_ns += gf_timing_measure(worker, &span);
+}
+
+static void fanout_on_core(struct gf_worker *worker, struct gf_fanout *round)
+{
+    struct gf_fanout_command *fanout = gf_container(round, struct gf_fanout_command, round);
+
+    switch (fanout->step) {
+    case GF_FANOUT_COMMAND_STOP:
+        worker->handovers_stopped++;
+        break;
+    case GF_FANOUT_COMMAND_SETTLE:
+        *fanout_unsettled(fanout, worker->core->id) = worker->handovers_live > 0;
+        break;
+    case GF_FANOUT_COMMAND_RUN:
+        fanout_run(worker, fanout);
+        if (fanout->kind->whole) {
+            GF_ASSERT(worker->handovers_stopped > 0);
+            worker->handovers_stopped--;
+        }
+        break;
+    case GF_FANOUT_COMMAND_CONFIRM:
+        break;
+    }
+}
+
+/* Whether another step must come before the answer; whether the client still waits for it or
+ * not, what has begun goes on to its end. */
+static bool fanout_steps_on(struct gf_fanout_command *fanout)
+{
+    if (fanout->step == GF_FANOUT_COMMAND_RUN)
+        return false;
+    if (fanout->step == GF_FANOUT_COMMAND_STOP) {
+        fanout->step = GF_FANOUT_COMMAND_SETTLE;
+        return true;
+    }
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        if (*fanout_unsettled(fanout, core))
+            return true;
+    }
+    fanout->step = GF_FANOUT_COMMAND_RUN;
+    return true;
+}
+
+static void fanout_reply(struct gf_fanout_command *fanout)
+{
+    struct gf_conn *conn = fanout->conn;
+    struct gf_reply *reply = &conn->reply;
+    bool discard = reply->discard;
+    size_t size = gf_chain_size(reply->chain);
+
+    /* Whether this answer is wanted was decided when the command came. */
+    reply->discard = fanout->discard;
+    if (fanout->kind->answer)
+        fanout->kind->answer(fanout, reply);
+    else
+        gf_reply_ok(reply);
+    gf_answer_end(conn, fanout->command);
+    reply->discard = discard;
+    size = gf_chain_size(reply->chain) - size;
+    if (gf_slow_event_is_large(size, conn->worker->settings.commandlog_reply_larger_than) &&
+        !fanout->queued)
+        gf_slow_event_keep(conn, GF_SLOWLOG_LARGE_REPLY, gf_slowlog_copy(fanout->draft), size);
+    gf_conn_flush_later(conn);
+}
+
+/* A client that will send nothing more (DRAINING) still reads what it asked for. */
+static bool fanout_is_read(const struct gf_fanout_command *fanout)
+{
+    return fanout->conn->state == GF_CONN_OPEN || fanout->conn->state == GF_CONN_DRAINING;
+}
+
+static void fanout_end(struct gf_fanout_command *fanout)
+{
+    struct gf_timing_span span;
+    uint64_t duration_ns;
+
+    gf_timing_begin(fanout->worker, &span);
+    if (fanout_is_read(fanout))
+        fanout_reply(fanout);
+    duration_ns = fanout->duration_ns + gf_timing_measure(fanout->worker, &span);
+    gf_timing_book(fanout->worker, fanout->command, duration_ns);
+    gf_slow_event_drafted(fanout->conn, fanout->command, fanout->draft, duration_ns);
+    gf_conn_release(fanout->conn);
+    if (fanout->close)
+        gf_conn_close(fanout->conn, true);
+}
+
+void gf_fanout_command_answer(struct gf_fanout_command *fanout)
+{
+    GF_ASSERT(!fanout->answered);
+    fanout->answered = true;
+    fanout_end(fanout);
+}
+
+void gf_fanout_command_hold(struct gf_fanout_command *fanout)
+{
+    gf_conn_pin(fanout->conn);
+    gf_conn_hold(fanout->conn);
+}
+
+void gf_fanout_command_finish(struct gf_fanout_command *fanout)
+{
+    struct gf_conn *conn = fanout->conn;
+
+    if (!fanout->answered)
+        fanout_end(fanout);
+    if (fanout->kind->deinit)
+        fanout->kind->deinit(fanout);
+    gf_free(GF_MEMORY_OTHER, fanout->slots);
+    gf_free(GF_MEMORY_OTHER, fanout);
+    gf_conn_unpin(conn);
+}
+
+static void writes_await(struct gf_fanout_command *fanout, uint16_t core);
+
+static void writes_ended(struct gf_worker *worker, struct gf_partition_task *task)
+{
+    (void)worker;
+    (void)task;
+}
+
+static void writes_await_done(struct gf_worker *worker, struct gf_partition_task *task)
+{
+    (void)worker;
+    writes_await(gf_container(task, struct gf_fanout_command, writes), task->outgoing.to + 1);
+}
+
+/* Goes through the cores from this one on, and then asks all logs. A transaction cannot wait for
+ * locks, because it may hold them itself. */
+static void writes_await(struct gf_fanout_command *fanout, uint16_t core)
+{
+    const struct gf_worker *workers = fanout->worker->server->workers;
+
+    if (core == fanout->cores_count || fanout->queued) {
+        fanout->step = GF_FANOUT_COMMAND_CONFIRM;
+        fanout->round.confirms = true;
+        gf_fanout_start(fanout->worker, &fanout->round);
+        return;
+    }
+    fanout->writes = (struct gf_partition_task){
+        .partitions = workers[core].owned, /* which never change */
+        .partitions_count = workers[core].owned_count,
+        .names = true,
+        .run = writes_ended,
+        .done = writes_await_done,
+    };
+    gf_partition_task_start(fanout->worker, &fanout->writes, core);
+}
+
+static bool fanout_must_confirm(const struct gf_fanout_command *fanout)
+{
+    return fanout->reads_keys && fanout->worker->record.on && fanout->worker->durable.sync &&
+           fanout_is_read(fanout) && !fanout->conn->session.hasty;
+}
+
+static void fanout_done(struct gf_worker *worker, struct gf_fanout *round)
+{
+    struct gf_fanout_command *fanout = gf_container(round, struct gf_fanout_command, round);
+
+    if (fanout->step == GF_FANOUT_COMMAND_CONFIRM) {
+        gf_fanout_command_finish(fanout);
+        return;
+    }
+    if (fanout_steps_on(fanout) ||
+        (fanout_is_read(fanout) && fanout->kind->again && fanout->kind->again(fanout))) {
+        if (fanout->rest_ns > 0)
+            gf_timer_start(worker->core, &fanout->rest, fanout->rest_ns);
+        else
+            gf_fanout_start(worker, round);
+        return;
+    }
+    if (fanout_must_confirm(fanout))
+        writes_await(fanout, 0);
+    else
+        gf_fanout_command_finish(fanout);
+}
+
+/* A follower ends the tunnel of a client that has gone only if it knows that the client waits. */
+bool gf_fanout_command_is_deserted(struct gf_fanout_command *fanout)
+{
+    if (!gf_conn_is_open(fanout->conn) || fanout->conn->ended)
+        return true;
+    if (gf_conn_is_tunnel(fanout->conn))
+        gf_conn_flush_later(fanout->conn);
+    return false;
+}
+
+static void fanout_rested(struct gf_timer *timer)
+{
+    struct gf_fanout_command *fanout = gf_container(timer, struct gf_fanout_command, rest);
+
+    gf_fanout_start(fanout->worker, &fanout->round);
+}
+
+void gf_fanout_command_start(struct gf_fanout_command *fanout)
+{
+    fanout->rest.fired = fanout_rested;
+    fanout->round.settled = fanout->kind->settled;
+    fanout->round.on_core = fanout_on_core;
+    fanout->round.done = fanout_done;
+    gf_fanout_command_hold(fanout);
+    gf_fanout_start(fanout->worker, &fanout->round);
+}

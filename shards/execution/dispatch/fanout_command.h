@@ -1,0 +1,115 @@
+/* A session command that runs on every core before it answers: CLIENT LIST, INFO, CONFIG SET.
+ *
+ *   create, start   The connection is held until the answer.
+ *   on_core         Runs once on every core, this one included, and writes only to its own slot.
+ *   again           Runs at home. true starts another round, for work that is done in slices.
+ *   answer          Runs at home, and merges the slots into one reply.
+ *
+ * With `whole`, on_core sees every connection of the node. Hand-overs stop first, and those under
+ * way arrive. Each core allows them again after its on_core, so a connection may be seen twice.
+ *
+ * With `reads_keys` and durability `sync`, the answer waits as that of DBSIZE would: first for the
+ * writes that were half done when on_core ran, then for the logs.
+ *
+ * The command enters commandstats and the slow log after its answer, with the time that all cores
+ * worked on it. So CONFIG RESETSTAT and SLOWLOG RESET are the first entry after the reset.
+ *
+ * Failure: a client that disconnects gets no answer, but the command still takes effect.
+ *
+ *     struct count_fanout {
+ *         struct gf_fanout_command fanout; // first
+ *         uint64_t least;                  // arguments are copied: the words do not last
+ *     };
+ *     static const struct gf_fanout_command_kind count_kind = {
+ *         .size = sizeof(struct count_fanout), .slot_size = sizeof(uint64_t),
+ *         .on_core = count_on_core, .answer = count_answer,
+ *     };
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "shards/execution/transactions/partition_task.h"
+#include "shards/storage/log/fanout.h"
+
+struct gf_fanout_command;
+struct gf_command;
+struct gf_conn;
+struct gf_exec;
+struct gf_reply;
+struct gf_slowlog_entry;
+
+/* The steps of a `whole` command. Others begin at GF_FANOUT_COMMAND_RUN. */
+enum gf_fanout_command_step {
+    GF_FANOUT_COMMAND_STOP,    /* every core stops handing over                    */
+    GF_FANOUT_COMMAND_SETTLE,  /* again and again until nothing is under way       */
+    GF_FANOUT_COMMAND_RUN,     /* on_core                                          */
+    GF_FANOUT_COMMAND_CONFIRM, /* of `reads_keys`: every core waits for its log    */
+};
+
+/* The constant description of one such command. */
+struct gf_fanout_command_kind {
+    size_t size;      /* of the struct that begins with the gf_fanout_command */
+    size_t slot_size; /* what each core writes */
+    bool settled;     /* the answer comes when everything written until then is on the disk */
+    bool whole;       /* no connection may be missed because it is between two cores */
+    void (*on_core)(struct gf_worker *worker, struct gf_fanout_command *fanout);
+    bool (*again)(struct gf_fanout_command *fanout); /* or NULL: once is enough */
+    /* Writes exactly one reply. NULL: the answer is OK. */
+    void (*answer)(struct gf_fanout_command *fanout, struct gf_reply *reply);
+    /* Frees what `fanout` and its slots own, after the answer; answered or not. Or NULL. */
+    void (*deinit)(struct gf_fanout_command *fanout);
+};
+
+struct gf_fanout_command {
+    struct gf_fanout round;
+    const struct gf_fanout_command_kind *kind;
+    struct gf_worker *worker; /* home */
+    struct gf_conn *conn;     /* pinned and held until the answer */
+    const struct gf_command *command;
+    struct gf_slowlog_entry *draft; /* of its words, until the answer; owned */
+    _Atomic uint64_t duration_ns;   /* of the work so far; every core adds its own */
+    uint32_t cores_count;
+    enum gf_fanout_command_step step;
+    bool reads_keys; /* set by the command: its answer tells which keys there are, or how many */
+    bool queued;     /* in a transaction or a script */
+    bool discard;    /* CLIENT REPLY says: nobody wants the answer */
+    bool close;      /* set by answer: hang up when the answer is sent */
+    bool answered;   /* early, by gf_fanout_command_answer */
+    char *slots;     /* of all cores, each on cache lines of its own; owned, zeroed. The last byte
+                     of each: hand-overs are under way from there */
+    size_t slot_stride;
+    uint64_t rest_ns; /* set by a command that polls: the pause before its next round */
+    struct gf_timer rest;
+    struct gf_partition_task writes; /* of `reads_keys`: waits for them, core by core */
+};
+
+/* gf_fanout_command_create - allocate kind->size bytes; the caller's fields are zero. `x` belongs
+ * to a session command. */
+struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
+                                                   const struct gf_fanout_command_kind *kind);
+
+/* gf_fanout_command_start - begin the first round. The command returns without a reply. `fanout` is
+ * freed after the answer. */
+void gf_fanout_command_start(struct gf_fanout_command *fanout);
+
+/* gf_fanout_command_hold, gf_fanout_command_finish - in place of gf_fanout_command_start, for a
+ * command that sends messages of its own. The first holds the connection. The second answers, and
+ * frees `fanout`. */
+void gf_fanout_command_hold(struct gf_fanout_command *fanout);
+void gf_fanout_command_finish(struct gf_fanout_command *fanout);
+
+/* gf_fanout_command_answer - answer now, on the home core. The current round still runs to its end.
+ */
+void gf_fanout_command_answer(struct gf_fanout_command *fanout);
+
+/* gf_fanout_command_is_deserted - for a command that may poll for ever: its client has gone. */
+bool gf_fanout_command_is_deserted(struct gf_fanout_command *fanout);
+
+/* gf_fanout_command_slot - the slot of a core. */
+static inline void *gf_fanout_command_slot(const struct gf_fanout_command *fanout, uint32_t core)
+{
+    return fanout->slots + core * fanout->slot_stride;
+}

@@ -1,0 +1,82 @@
+/* The keys of an EXEC, and its request. See transaction.h. */
+#include "modules/registry.h"
+#include "shards/execution/clients/conn.h"
+#include "shards/execution/requests/plan.h"
+#include "shards/execution/requests/request.h"
+#include "shards/execution/requests/words.h"
+#include "shards/execution/transactions/transaction.h"
+#include "shards/execution/transactions/transaction_run.h"
+#include "shards/execution/transactions/watch.h"
+#include "shards/worker.h"
+
+static void keys_add(struct gf_plan *all, const struct gf_queued *queued)
+{
+    struct gf_plan plan;
+
+    gf_plan_init(&plan, all->worker, queued->command);
+    if (gf_plan_keys(&plan, queued->words, queued->words_count)) {
+        const uint64_t *hashes = gf_plan_hashes(&plan);
+
+        GF_ASSERT(hashes != NULL); /* it is plain */
+        for (uint32_t i = 0; i < plan.keys_count; i++)
+            gf_plan_add_key(all, plan.partitions[i], hashes[i]);
+    }
+    gf_plan_deinit(&plan);
+}
+
+uint32_t gf_transaction_keys_max(const struct gf_transaction *transaction)
+{
+    const struct gf_list *watches = &transaction->watches;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < transaction->commands_count; i++)
+        count += transaction->commands[i].words_count;
+    for (struct gf_link *link = gf_list_peek_front(watches); link;
+         link = gf_list_next(watches, link))
+        count++;
+    return count;
+}
+
+void gf_transaction_plan(struct gf_plan *all, const struct gf_transaction *transaction)
+{
+    const struct gf_list *watches = &transaction->watches;
+
+    gf_plan_reserve_keys(all, gf_transaction_keys_max(transaction));
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        if (gf_command_has_keys(transaction->commands[i].command))
+            keys_add(all, &transaction->commands[i]);
+    }
+    for (struct gf_link *link = gf_list_peek_front(watches); link;
+         link = gf_list_next(watches, link)) {
+        const struct gf_watch *watch = gf_container(link, struct gf_watch, link);
+
+        gf_plan_add_key(all, watch->partition, watch->hash);
+    }
+}
+
+struct gf_request *gf_transaction_request(struct gf_conn *conn, struct gf_transaction *transaction)
+{
+    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+    struct gf_bytes word = GF_BYTES("EXEC");
+
+    request->command = transaction->exec;
+    request->owner = conn->worker->core->id;
+    request->errand = &transaction->errand;
+    gf_request_set_words(request, &word, 1);
+    transaction->errand = gf_transaction_errand();
+    transaction->conn = conn;
+    transaction->request = request;
+    gf_conn_pin(conn);
+    return request;
+}
+
+void gf_transaction_start_job(struct gf_transaction *transaction)
+{
+    struct gf_worker *worker = transaction->conn->worker;
+    struct gf_plan plan;
+
+    gf_plan_init(&plan, worker, transaction->exec);
+    gf_transaction_plan(&plan, transaction);
+    worker->request_hooks->start_command(transaction->request, &plan);
+    gf_plan_deinit(&plan);
+}
