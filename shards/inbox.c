@@ -14,7 +14,6 @@
 #include "shards/execution/jobs/request_run.h"
 #include "shards/execution/pubsub/monitor.h"
 #include "shards/execution/pubsub/publish.h"
-#include "shards/execution/run/prefetch.h"
 #include "shards/execution/script_store/change.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/execution/transactions/partition_task.h"
@@ -93,8 +92,10 @@ static const struct handlers handlers[] = {
 
 _Static_assert(GF_COUNT(handlers) == GF_MESSAGE_KINDS_COUNT, "every kind of message needs a row");
 
-static inline void handle(struct gf_worker *worker, struct gf_message *message, uint16_t kind)
+static void receive_one(struct gf_worker *worker, struct gf_message *message)
 {
+    uint16_t kind = message->kind;
+
     GF_ASSERT(kind < GF_COUNT(handlers));
     if (handlers[kind].has_locks)
         gf_core_hurry(worker->core);
@@ -104,21 +105,11 @@ static inline void handle(struct gf_worker *worker, struct gf_message *message, 
         handlers[kind].arrive(worker, message);
 }
 
-static void receive_one(struct gf_worker *worker, struct gf_message *message)
-{
-    /* With a constant kind the compiler makes direct calls. */
-    if (GF_LIKELY(message->kind == GF_MESSAGE_REQUEST))
-        handle(worker, message, GF_MESSAGE_REQUEST);
-    else
-        handle(worker, message, message->kind);
-}
-
 void gf_inbox_receive(struct gf_core *core, struct gf_message **messages, uint32_t count)
 {
     struct gf_worker *worker = gf_worker_of(core);
 
     gf_timing_turn(worker);
-    gf_prefetch_requests(worker, messages, count);
     for (uint32_t i = 0; i < count; i++)
         receive_one(worker, messages[i]);
     gf_timing_batch(worker);

@@ -123,6 +123,19 @@ static bool participant_arrive(struct gf_worker *worker, struct gf_participant *
     return is_turned_back || gf_participant_step(worker, p);
 }
 
+static void riders_prefetch(struct gf_worker *worker, const struct gf_rider *rider,
+                            const struct gf_rider *end)
+{
+    const struct gf_request *requests[GF_CONN_AHEAD];
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < GF_CONN_AHEAD && rider + i < end; i++) {
+        if (!(rider[i].sender & TXN_SENDER))
+            requests[count++] = (const struct gf_request *)rider[i].message;
+    }
+    gf_prefetch_requests(worker, requests, count);
+}
+
 void gf_batch_riders_run(struct gf_worker *worker, struct gf_core_batch *batch,
                          const struct gf_buf *turned_back)
 {
@@ -132,6 +145,8 @@ void gf_batch_riders_run(struct gf_worker *worker, struct gf_core_batch *batch,
     for (struct gf_rider *rider = riders; rider < end; rider++) {
         bool is_turned_back = turned_back && gf_batch_is_turned_back(turned_back, rider->sender);
 
+        if (!turned_back && (rider - riders) % GF_CONN_AHEAD == 0) /* else its home may have it */
+            riders_prefetch(worker, rider, end);
         if (rider->sender & TXN_SENDER)
             rider->is_back =
                 participant_arrive(worker, (struct gf_participant *)rider->message, is_turned_back);

@@ -1,16 +1,17 @@
-/* One command in flight on another core, or waiting its turn: from its words to its reply.
+/* A command that cannot run at once and is no plain row, or a row that has to wait: from its words
+ * to its reply.
  *
- *                 +---- the partition is free ----+
+ *                 +------- its keys are free -----+
  *                 |                               v
  *   QUEUED -> ARRIVED -----> WAITING ----------> DONE -> (released)
  *   home      owner          owner, behind        home
  *                            a lock
  *
- *   QUEUED  -> ARRIVED  [gf_inbox_receive]      on the owner, from the ring (or at once, when home)
+ *   QUEUED  -> ARRIVED  [gf_request_arrive]     on the owner: with a set; a job or SCAN, by itself
  *   ARRIVED -> WAITING  [gf_request_arrive]     another command has locked its partition, or key
- *   ARRIVED -> DONE     [gf_request_run]        posted back; the home core takes the reply
+ *   ARRIVED -> DONE     [gf_request_run]        it goes back; the home core takes the reply
  *   WAITING -> DONE     [request_granted]       the same
- *   ... -> DONE         [gf_request_ran]        the same, after it ran in slices (slice.h)
+ *   ... -> DONE         [gf_request_ran]        the same, after it has paused (jobs/row_job.h)
  *
  * Home core: the core that holds the connection. It acquires the request from its pool, copies the
  * words into it, and is the only one that releases it. Owner core: the core that owns the
@@ -142,16 +143,11 @@ static inline struct gf_chunk *gf_request_reply_chunk(struct gf_request *request
     return (struct gf_chunk *)(void *)request->reply_inside;
 }
 
-/* gf_request_prefetch - fetch the cache lines that the owner will touch, or with `home` those that
- * the home core will. Reads only the first line. */
-static inline void gf_request_prefetch(const struct gf_request *request, bool home)
+/* gf_request_prefetch - fetch the cache lines that the owner will touch. Reads only the first. */
+static inline void gf_request_prefetch(const struct gf_request *request)
 {
     __builtin_prefetch(&request->state, 1);
     __builtin_prefetch(request->reply_inside, 1);
-    if (home) {
-        __builtin_prefetch(&request->link, 1);
-        return;
-    }
     __builtin_prefetch(request->inside);
     if (request->words_count > 2)
         __builtin_prefetch(request->inside + GF_CACHE_LINE);

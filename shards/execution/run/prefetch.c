@@ -135,34 +135,22 @@ void gf_prefetch_commands(const struct gf_worker *worker, const struct gf_ahead 
     elements_prefetch(&elements);
 }
 
-/* The command on one key that came here to run; or NULL. */
-static const struct gf_request *request_for_one_key(const struct gf_worker *worker,
-                                                    const struct gf_message *message)
-{
-    const struct gf_request *request = (const struct gf_request *)message;
-    bool is_one = message->kind == GF_MESSAGE_REQUEST && message->home != worker->core->id &&
-                  request->partitions_count == 1 && request->command->key_first > 0;
-
-    return is_one ? request : NULL;
-}
-
-void gf_prefetch_requests(struct gf_worker *worker, struct gf_message **messages, uint32_t count)
+void gf_prefetch_requests(struct gf_worker *worker, const struct gf_request *const *requests,
+                          uint32_t count)
 {
     struct gf_ahead commands[GF_CONN_AHEAD];
     struct gf_bytes words[GF_CONN_AHEAD];
     uint32_t found = 0;
 
+    GF_ASSERT(count <= GF_CONN_AHEAD);
     if (count < 2)
         return;
+    for (uint32_t i = 0; i < count; i++)
+        gf_request_prefetch(requests[i]);
     for (uint32_t i = 0; i < count; i++) {
-        if (messages[i]->kind == GF_MESSAGE_REQUEST)
-            gf_request_prefetch((const struct gf_request *)messages[i],
-                                messages[i]->home == worker->core->id);
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        const struct gf_request *request = request_for_one_key(worker, messages[i]);
+        const struct gf_request *request = requests[i];
 
-        if (!request)
+        if (request->partitions_count != 1)
             continue;
         commands[found] = (struct gf_ahead){
             .command = request->command,
@@ -176,10 +164,7 @@ void gf_prefetch_requests(struct gf_worker *worker, struct gf_message **messages
             commands[found].parsed.words_first = found - (uint32_t)request->command->element;
             commands[found].parsed.words_count = request->words_count;
         }
-        if (++found == GF_CONN_AHEAD) {
-            gf_prefetch_commands(worker, commands, found, words);
-            found = 0;
-        }
+        found++;
     }
     gf_prefetch_commands(worker, commands, found, words);
 }

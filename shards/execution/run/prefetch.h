@@ -13,7 +13,7 @@
 struct gf_ahead;
 struct gf_bytes;
 struct gf_keyspace;
-struct gf_message;
+struct gf_request;
 struct gf_worker;
 
 /* gf_prefetch_keyspace - for gf_ahead.keyspace; `owner` is this core, or one that is taken. */
@@ -27,5 +27,6 @@ struct gf_keyspace *gf_prefetch_keyspace(const struct gf_worker *owner, uint32_t
 void gf_prefetch_commands(const struct gf_worker *worker, const struct gf_ahead *commands,
                           uint32_t count, const struct gf_bytes *words);
 
-/* gf_prefetch_requests - for what came by the rings, requests that are home again included. */
-void gf_prefetch_requests(struct gf_worker *worker, struct gf_message **messages, uint32_t count);
+/* gf_prefetch_requests - the same for at most GF_CONN_AHEAD requests on keys. */
+void gf_prefetch_requests(struct gf_worker *worker, const struct gf_request *const *requests,
+                          uint32_t count);
