@@ -481,10 +481,14 @@ bool gf_maxmemory_is_exceeded(const struct gf_worker *worker)
            !gf_pressure_may_spill(worker);
 }
 
+/* A sole leader evicts nothing for the sake of a follower. */
 bool gf_maxmemory_is_binding(const struct gf_worker *worker)
 {
+    bool is_helpless = worker->memory_hooks->follows(worker) && !worker->maxmemory.shortage &&
+                       !gf_pressure_may_spill(worker);
+
     return worker->settings.maxmemory != 0 && !worker->settings.cluster_witness &&
-           !gf_eviction_takes_all(worker) && !has_keys(worker);
+           !gf_eviction_takes_all(worker) && (is_helpless || !has_keys(worker));
 }
 
 uint64_t gf_maxmemory_missing_size(struct gf_worker *worker)
