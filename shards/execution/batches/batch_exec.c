@@ -34,7 +34,7 @@ static bool is_independent(const struct gf_queued *queued)
     if (!gf_command_has_one_key(queued->command))
         return gf_batch_is_split(&command);
     return (uint32_t)queued->command->key_first < queued->words_count &&
-           queued->size <= GF_REQUEST_LARGE && !queued->command->finds_more;
+           queued->size <= GF_REQUEST_LARGE;
 }
 
 bool gf_batching_takes_exec(const struct gf_transaction *transaction)

@@ -138,6 +138,7 @@ void gf_batch_turn_back(struct gf_worker *worker, const struct gf_batch_set *set
 {
     const union gf_batch_slot *slots = (const void *)set->slots.data;
 
+    span->conn->order.is_away |= worker->record.on; /* its jobs do not wait for earlier rows */
     if (span->is_rider) {
         rider_turn_back(span);
         return;

@@ -6,6 +6,7 @@
 #include "modules/trait.h"
 #include "shards/base/placement/directory.h"
 #include "shards/execution/batches/batching.h"
+#include "shards/execution/jobs/request_run.h"
 #include "shards/execution/requests/waves.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -120,14 +121,18 @@ static bool has_order(const struct gf_conn *conn, const struct gf_ahead *ahead,
            !(logs_need_order(conn->worker) || events_need_order(conn));
 }
 
+static void chain_begin(struct gf_conn *conn)
+{
+    conn->attention |= GF_ATTENTION_CHAIN;
+    conn->order.chain_end = conn->session.commands + CHAIN_COMMANDS;
+}
+
 static enum gf_order_verdict wait_and_chain(struct gf_conn *conn)
 {
     if (!conn->worker->layout.splits_keys && !conn->tracking &&
         (conn->worker->durable.sync ||
-         conn->batched_count + conn->requests_count <= CHAIN_KEYS_MAX)) {
-        conn->attention |= GF_ATTENTION_CHAIN;
-        conn->order.chain_end = conn->session.commands + CHAIN_COMMANDS;
-    }
+         conn->batched_count + conn->requests_count <= CHAIN_KEYS_MAX))
+        chain_begin(conn);
     return wait_for_all(conn);
 }
 
@@ -154,7 +159,7 @@ static uint64_t script_hash(const struct gf_conn *conn, const struct gf_ahead *a
 static bool follows_scripts(const struct gf_conn *conn, const struct gf_ahead *ahead)
 {
     if (!conn->worker->layout.splits_keys)
-        return conn->jobs_count > 0;
+        return conn->jobs_count > 0 && !conn->order.is_away;
     return conn->order.key_hash != 0 && conn->order.key_hash == script_hash(conn, ahead);
 }
 
@@ -195,6 +200,56 @@ static void note(struct gf_conn_order *order, const struct gf_command *command, 
     order->command = !order->is_awaited || order->command == command ? command : NULL;
     order->key_hash = !order->is_awaited || order->key_hash == key_hash ? key_hash : 0;
     order->is_awaited = true;
+}
+
+static bool marker_run(struct gf_worker *worker, struct gf_request *request)
+{
+    (void)worker;
+    (void)request;
+    return true;
+}
+
+static void marker_done(struct gf_worker *worker, struct gf_errand *errand)
+{
+    (void)worker;
+    gf_free(GF_MEMORY_OTHER, errand);
+}
+
+/* A request without a reply, which is under way until the disk has the connection's writes. */
+static void marker_add(struct gf_conn *conn)
+{
+    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+
+    gf_batching_close(conn);
+    request->command = NULL;
+    request->position = conn->order.position;
+    request->errand = gf_alloc(GF_MEMORY_OTHER, sizeof(*request->errand));
+    *request->errand = (struct gf_errand){marker_run, marker_done, .pipelined = true};
+    gf_list_push_back(&conn->requests, &request->link);
+    conn->requests_count++;
+    note(&conn->order, NULL, 0);
+    conn->order.is_loose = true;
+    gf_request_run_here(conn->worker, request);
+}
+
+void gf_order_look_back(struct gf_conn *conn, const struct gf_ahead *ahead, bool runs_at_once)
+{
+    const struct gf_worker *worker = conn->worker;
+    const struct gf_command *command = ahead->command;
+
+    if (worker->core->count == 1 || worker->layout.splits_keys || is_exempt(conn)) {
+        conn->order.position = 0;
+        return;
+    }
+    if (events_need_order(conn) && !conn->tracking)
+        chain_begin(conn);
+    if (runs_at_once || !command ||
+        (!gf_command_is_exec(command) && (conn->transaction || (command->flags & GF_HOME))))
+        return;
+    if (conn->order.position > worker->durable.settled &&
+        worker->settings.pipeline_order != GF_PIPELINE_KEYS)
+        marker_add(conn);
+    conn->order.position = 0;
 }
 
 void gf_order_note(struct gf_conn *conn, const struct gf_command *exec)
@@ -241,7 +296,9 @@ void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead)
 
         note(&conn->order, command, is_script ? script_hash(conn, ahead) : ahead->key_hash);
         conn->order.is_loose = true;
-        conn->order.is_away |= !stays_on_node(conn->worker, ahead);
+        conn->order.is_away |=
+            !stays_on_node(conn->worker, ahead) ||
+            (command && (command->traits & GF_PUBLISHES) && gf_order_is_strict(conn));
     }
     if (conn->order.waves)
         gf_waves_started(conn);

@@ -9,12 +9,13 @@ struct gf_conn_order {
     bool is_awaited;                  /* writes are under way; with `strict`, any commands */
     const struct gf_command *command; /* of all of them; NULL: they differ */
     uint64_t key_hash;                /* of their only key; or 0 */
-    bool is_away;                     /* some of them have gone to another node */
+    bool is_away;                     /* some of them are outside the order of this node */
     bool is_loose;         /* some of them are no rows of the span that is being filled */
     bool has_spans;        /* some of its requests stand for several replies */
     uint64_t fed_hash;     /* of a key that one of its rows may fill for a pop; or 0 */
     uint64_t rider_serial; /* of the last set that has carried one of its requests */
     uint64_t chain_end;    /* session.commands, with GF_ATTENTION_CHAIN */
+    uint64_t position;     /* of this core's log, behind a write that ran at once; or 0 */
     bool was_split;        /* its last split command went into the batches of several cores */
 };
 

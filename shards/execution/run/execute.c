@@ -530,9 +530,11 @@ execute(struct gf_conn *conn, const struct gf_caller *caller, struct gf_worker *
         else
             gf_answer_parked(conn, request);
     }
-    if (GF_UNLIKELY(run.position > conn->position) &&
-        (!caller->hasty || gf_command_is_strict(run.command)))
-        conn->position = run.position;
+    if (GF_UNLIKELY(run.position != 0) && (!caller->hasty || gf_command_is_strict(run.command))) {
+        conn->position = run.position > conn->position ? run.position : conn->position;
+        if (run.command->flags & GF_WRITE)
+            conn->order.position = run.position;
+    }
     if (GF_UNLIKELY(run.postponed))
         worker->request_hooks->postpone(conn, worker, ahead, words);
     else if (GF_UNLIKELY(run.duration_ns >= worker->notable_ns))

@@ -180,6 +180,21 @@ static bool may_go_on(struct gf_batch *batch, uint32_t readied)
            gf_slice_duration_ns(worker, &hold->slice) < BATCH_NS;
 }
 
+/* Unless its connection's next job runs in this batch, that one waits for the commit. Otherwise a
+ * crash could keep the later write without the earlier one. */
+static struct gf_job *open_next(struct gf_batch *batch, struct gf_job *job, bool goes_on)
+{
+    struct gf_hold *hold = &batch->hold;
+    const struct gf_job *next = job->behind;
+
+    if (!hold->worker->record.on || hold->worker->layout.splits_keys)
+        gf_job_queue_add(hold->worker, gf_job_pass_turn(job));
+    else if (goes_on && next && next->shares && !gf_job_is_closed(next) &&
+             gf_hold_try(hold, next->keys, next->keys_count))
+        return gf_job_pass_turn(job);
+    return goes_on ? gf_job_queue_try_next(batch) : NULL;
+}
+
 /* Afterwards batch->job is the job that has to begin again; or NULL. */
 static void open_jobs_run(struct gf_batch *batch, enum gf_txn_verdict verdict)
 {
@@ -196,21 +211,19 @@ static void open_jobs_run(struct gf_batch *batch, enum gf_txn_verdict verdict)
                 hold->learnt_count = 0;
             return;
         }
-        gf_job_queue_add(hold->worker, gf_job_pass_turn(job));
         goes_on = verdict == GF_TXN_GO && job->shares && count < OPEN_JOBS_MAX &&
                   may_go_on(batch, readied);
         hold->restarts = 0;
         hold->first_stuck_ns = 0;
         hold->learnt_count = 0;
         hold->token_losses = 0;
-        batch->job = goes_on ? gf_job_queue_try_next(batch) : NULL;
+        batch->job = open_next(batch, job, goes_on);
         if (batch->job)
             gf_slice_extend(&hold->slice);
     }
 }
 
-/* Unless its connection's next job runs in this batch, that one waits for the commit. Otherwise a
- * crash could keep the later write without the earlier one. */
+/* As open_next. */
 static struct gf_job *chosen_next(struct gf_batch *batch, struct gf_job *job, bool has_run)
 {
     struct gf_job *next;
@@ -356,6 +369,31 @@ static uint64_t plain_commit(struct gf_batch *batch, const struct gf_job *job)
     return position;
 }
 
+static void earlier_settled(struct gf_worker *worker, struct gf_settle *settle)
+{
+    (void)worker;
+    settle->position = 0;
+    gf_hold_wake(&gf_container(settle, struct gf_batch, earlier)->hold);
+}
+
+/* A batch that has only used this core ends before the disk has it. The next job of one of its
+ * connections must not reach the log of another core first. */
+static void earlier_await(struct gf_batch *batch)
+{
+    struct gf_worker *worker = batch->hold.worker;
+    bool follows = false;
+
+    for (struct gf_link *link = gf_list_peek_front(&batch->ran); link;
+         link = gf_list_next(&batch->ran, link))
+        follows |= gf_job_of(link)->follows;
+    batch->earlier =
+        (struct gf_settle){.position = worker->scripts->local_position, .done = earlier_settled};
+    if (!follows || !gf_durable_wait(worker, &batch->earlier))
+        return;
+    while (batch->earlier.position != 0)
+        gf_hold_wait(&batch->hold);
+}
+
 static uint64_t batch_commit(struct gf_batch *batch)
 {
     const struct gf_job *first = gf_job_of(gf_list_peek_front(&batch->ran));
@@ -374,13 +412,21 @@ static void batch_main(void *context)
 {
     struct gf_batch *batch = context;
     struct gf_hold *hold = &batch->hold;
+    struct gf_worker *worker = hold->worker;
+    bool has_sync = worker->durable.sync && !gf_record_is_replicated(&worker->record);
 
     for (hold->restarts = 0;; hold->restarts++) {
         uint64_t pause_ns = (uint64_t)RESTART_NS << (hold->restarts < 6 ? hold->restarts : 6);
+        bool is_local;
 
         jobs_run(batch);
+        is_local = !hold->txn.has_travelled;
+        if (has_sync && !is_local)
+            earlier_await(batch);
         batch->committing = true;
         batch->position = batch_commit(batch);
+        if (has_sync && is_local && batch->position > worker->scripts->local_position)
+            worker->scripts->local_position = batch->position;
         batch->committing = false;
         if (!batch->job)
             return;

@@ -1,6 +1,6 @@
 /* A batch: the jobs that one hold runs, one after the other, and commits together.
  *
- * A job with all its keys on this core gets a batch of its own, at once. Jobs that need other cores
+ * A script or EXEC with all its keys on this core gets a batch of its own, at once. Other jobs
  * share one (job_queue.h), so that fifty of them cost one loan and one wait for the disk.
  *
  * A batch is *closed* if its jobs can use no undeclared key. Its hold then names the keys of all in
@@ -33,6 +33,7 @@ struct gf_batch {
     uint64_t position;         /* of the log, that their answers wait for                   */
     uint64_t cold_size;        /* bytes that its job has read from disk; then no other joins */
     uint64_t kept_size;        /* those since it last let values go (cold_keys.c)           */
+    struct gf_settle earlier;  /* while its commit waits for those of earlier batches */
     bool committing;
     struct gf_batch_changes changes;
     struct gf_coordinator *coordinator; /* while its job uses other nodes (over_nodes.h); or NULL */

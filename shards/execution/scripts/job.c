@@ -140,7 +140,7 @@ struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max)
     if (conn->state > GF_CONN_DRAINING) /* its rows were turned back after the close */
         request->conn = NULL;
     job->user = conn->session.user;
-    conn->jobs_count++;
+    job->follows = conn->jobs_count++ > 0;
     conn->jobs_core = request->owner;
     conn->attention |= GF_ATTENTION_SCRIPTS;
     gf_conn_pin(conn);

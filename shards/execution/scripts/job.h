@@ -1,8 +1,9 @@
 /* A job: one EVAL or FCALL, one EXEC, or one command that needs locks on several cores, on its way
  * to the core that runs it and back.
  *
- * A job starts when all earlier commands of its connection are answered, and later ones wait for
- * it. Only jobs that go to the same core may be under way together; that core runs them in order.
+ * A job starts when all earlier commands of its connection are answered or placed, and later ones
+ * wait for it. Only jobs that go to the same core may be under way together; that core runs them in
+ * order.
  */
 #pragma once
 
@@ -24,6 +25,7 @@ struct gf_job {
     struct gf_transaction *transaction; /* ... or this; owned                              */
     bool shares;                        /* it needs other cores, and is known to be quick  */
     bool roams;                         /* it is known to use undeclared keys anywhere     */
+    bool follows;     /* earlier jobs of its connection were under way when it began */
     bool is_plain;    /* it has no script, needs no token, and knows all its keys */
     bool is_proven;   /* its script can use only its declared keys */
     bool has_own_log; /* as gf_run.own_log: it is a plain EXEC on the only core of its keys */

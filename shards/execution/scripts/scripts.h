@@ -47,8 +47,9 @@ struct gf_scripts {
     struct gf_op start;             /* deferred while a batch can be started                 */
     const struct gf_batch *calling; /* whose session command runs now; or NULL */
     const struct gf_over_nodes_hooks *over_nodes; /* in a spread cluster; or NULL */
-    uint32_t writers; /* jobs of this core's connections that may write */
-    uint32_t runs;    /* of scripts so far; wraps                              */
+    uint64_t local_position; /* with `sync`: of the log, behind the last batch on this core alone */
+    uint32_t writers;        /* jobs of this core's connections that may write */
+    uint32_t runs;           /* of scripts so far; wraps                              */
 };
 
 void gf_scripts_init(struct gf_worker *worker);

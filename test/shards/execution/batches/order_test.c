@@ -73,6 +73,20 @@ Test(order, every_kind_of_push_waits)
                   1);
 }
 
+/* The subscriber's core stands still, so its message is on its way. */
+Test(order, with_strict_a_command_waits_for_a_message)
+{
+    uint64_t changes = node_worker(&three, 0)->key_counts.changes;
+
+    ask(0, "CONFIG SET pipeline-order strict\n", "+OK\r\n");
+    ask(1, "SUBSCRIBE c\n", "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n");
+    node_client_play(&clients[0], "PUBLISH c m\nSET @0 1\n");
+    for (uint32_t i = 0; i < 10; i++)
+        node_turn(&three, 0);
+    cr_assert_eq(node_worker(&three, 0)->key_counts.changes, changes);
+    node_client_expect(&clients[0], ":1\r\n+OK\r\n");
+}
+
 Test(order, so_does_every_other_command_with_any_setting)
 {
     static const char *const settings[] = {"keys", "pushes", "strict"};

@@ -206,6 +206,7 @@ Test(durable, a_pipeline_of_large_jobs_waits_for_the_disk_only_three_times)
 
     start(GF_DURABILITY_SYNC);
     node_turn_all(&node, ROUNDS);
+    node_stop_clock(&node); /* a batch of jobs ends by time */
     before = gf_durable_written(node_worker(&node, 1));
     for (uint32_t job = 0; job < 10; job++) {
         for (uint32_t i = 0; i < 20; i++)
@@ -218,6 +219,38 @@ Test(durable, a_pipeline_of_large_jobs_waits_for_the_disk_only_three_times)
     }
     cr_assert_leq(gf_durable_written(node_worker(&node, 1)) - before, 3);
     end();
+}
+
+/* `first` writes `near`, and `push` writes `far`. A crash must not keep only the push. */
+static void expect_push_behind(const char *first, const char *push, const char *replies)
+{
+    uint64_t before;
+
+    start(GF_DURABILITY_SYNC);
+    node_client_format(&client, "RPUSH %s a\r\n", far);
+    node_client_expect(&client, ":1\r\n");
+    node_turn_all(&node, ROUNDS);
+    holds_back = true;
+    before = gf_durable_written(node_worker(&node, 1));
+    node_client_format(&client, first, near);
+    node_turn_all(&node, ROUNDS);
+    node_client_format(&client, push, far);
+    node_turn_all(&node, ROUNDS);
+    cr_assert_eq(gf_durable_written(node_worker(&node, 1)), before);
+    disk_go_on();
+    node_client_expect(&client, replies);
+    end();
+}
+
+Test(durable, a_push_waits_for_a_write_that_has_run_at_once)
+{
+    expect_push_behind("INCR %s\r\n", "RPUSH %s b\r\n", ":1\r\n:2\r\n");
+}
+
+Test(durable, a_job_waits_for_the_commit_of_the_one_before)
+{
+    expect_push_behind("EVAL \"return redis.call('INCR', KEYS[1])\" 1 %s\r\n",
+                       "RPOPLPUSH %1$s %1$s\r\n", ":1\r\n$1\r\na\r\n");
 }
 
 Test(durable, strict_order_lets_the_writes_of_one_key_share_the_disk)
