@@ -628,6 +628,7 @@ void gf_durable_stop(struct gf_worker *worker)
     struct gf_durable *durable = &worker->durable;
 
     gf_free(GF_MEMORY_OTHER, durable->marks); /* a run that only copies logs has no journal */
+    gf_free(GF_MEMORY_OTHER, durable->ends);
     if (!durable->journal)
         return;
     for (uint32_t i = 0; i < GF_DURABLE_BATCHES; i++)
@@ -637,7 +638,6 @@ void gf_durable_stop(struct gf_worker *worker)
     gf_archive_leave(worker);
     gf_cut_stop(worker);
     gf_free(GF_MEMORY_OTHER, durable->readers);
-    gf_free(GF_MEMORY_OTHER, durable->ends);
     gf_journal_close(durable->journal);
     durable->journal = NULL;
 }
