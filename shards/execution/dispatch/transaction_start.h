@@ -3,6 +3,8 @@
 
 #include <stdbool.h>
 
+#include "core/bytes.h"
+
 struct gf_command;
 struct gf_conn;
 
