@@ -185,8 +185,8 @@ void gf_forward_command(struct gf_conn *conn, uint16_t node, const struct gf_com
                         const struct gf_bytes *words, uint32_t count)
 {
     request_send(conn, node, request_create(conn, command, words, count));
-    if (GF_UNLIKELY(gf_command_sees_names(command)))
-        gf_conn_hold(conn); /* until gf_request_home, as on one node */
+    if (GF_UNLIKELY(gf_command_sees_names(command)) && conn->requests_count > 0)
+        gf_conn_drain(conn); /* later commands would pass it, as on one node */
 }
 
 void gf_forward_exec(struct gf_conn *conn, uint16_t node, const struct gf_command *exec)
