@@ -86,7 +86,8 @@ class Case(unittest.TestCase):
 
 class OneNode(Case):
     def setUp(self):
-        self.node = self.single(*options())
+        # Commands that share a commit behind a push are logged as their results, which depend on nothing.
+        self.node = self.single(*options(), "--pipeline-order", "keys")
         self.start(self.node)
         self.fill(self.node)
 
