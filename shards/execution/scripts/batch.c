@@ -488,7 +488,8 @@ void gf_batch_start(struct gf_worker *worker, struct gf_job *job, bool collects)
         gf_job_queue_collect(batch);
     if (gf_slice_start(&batch->hold.slice, batch_main, batch))
         return;
-    if (job->request->waiter) { /* only with its keys could it answer its client */
+    /* Only with its keys could a stand-in answer its client. A command gets the next free stack. */
+    if (job->request->waiter || (job->is_plain && scripts->fibers.busy_count > 0)) {
         gf_job_queue_add(worker, job);
     } else {
         gf_request_refuse(worker, job->request, GF_MSG_SCRIPT_NO_STACK);
@@ -497,6 +498,12 @@ void gf_batch_start(struct gf_worker *worker, struct gf_job *job, bool collects)
     batch_ended(&batch->hold.slice);
 }
 
+static void do_nothing(void *context)
+{
+    (void)context;
+}
+
+/* One stack is made at once, so that commands can run when the process has no memory left. */
 void gf_scripts_init(struct gf_worker *worker)
 {
     struct gf_scripts *scripts = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*scripts));
@@ -506,6 +513,7 @@ void gf_scripts_init(struct gf_worker *worker)
     gf_fibers_init(&scripts->fibers);
     scripts->fibers.stack_size = GF_LUA_STACK_SIZE;
     scripts->fibers.free_max = STACKS_KEPT;
+    (void)gf_fiber_start(&scripts->fibers, do_nothing, NULL, &(struct gf_fiber *){NULL});
     gf_list_init(&scripts->batches);
     gf_job_queue_init(worker);
 }
