@@ -126,12 +126,14 @@ void gf_barrier_reached(struct gf_worker *worker, struct gf_publication *publica
 /* Earlier replies do not wait for a command that may block for ever. */
 static bool expects_answers(const struct gf_conn *conn)
 {
-    struct gf_link *first = gf_list_peek_front(&conn->requests);
-    const struct gf_command *command =
-        first ? gf_container(first, struct gf_request, link)->command : NULL;
+    struct gf_link *link = gf_list_peek_front(&conn->requests);
+    const struct gf_request *first = link ? gf_container(link, struct gf_request, link) : NULL;
 
-    return conn->tracking && command && !(command->flags & GF_BLOCKING) &&
-           !(command->traits & GF_CONFIRMS_WRITES);
+    if (!conn->tracking || !first)
+        return false;
+    if (!first->command)
+        return first->errand != NULL; /* it waits for the disk (batches/order.c) */
+    return !(first->command->flags & GF_BLOCKING) && !(first->command->traits & GF_CONFIRMS_WRITES);
 }
 
 /* It changes when a further reply joins the output. A client's output also grows by pushes, but
