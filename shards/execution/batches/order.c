@@ -247,6 +247,7 @@ void gf_order_look_back(struct gf_conn *conn, const struct gf_ahead *ahead, bool
         (!gf_command_is_exec(command) && (conn->transaction || (command->flags & GF_HOME))))
         return;
     if (conn->order.position > worker->durable.settled &&
+        !gf_record_is_replicated(&worker->record) && /* a failover keeps no such order anyway */
         worker->settings.pipeline_order != GF_PIPELINE_KEYS)
         marker_add(conn);
     conn->order.position = 0;
