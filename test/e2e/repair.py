@@ -373,6 +373,7 @@ class OneLeader(Case):
 
         self.until(all_are_repaired)
         self.settle()
+        self.until(lambda: self.total("copy_comparisons_pending") == 0)   # it began before the last repair
         self.assertEqual(self.compare(), 0)
 
     def lose_leader_before_repair(self, keys_of=lambda node: OTHERS):
