@@ -193,7 +193,7 @@ static uint32_t core_completions(struct gf_core *core, bool may_wait)
     driver->awake = core_awake;
     driver->awake_context = core;
     driver->coalesce_ns = core_coalesce(core, before_ns - last_ns);
-    if (timeout_ns > 0 && core->visit_kinds != 0) {
+    if (timeout_ns > 0 && core->has_visits) {
         core->sleeps_until_ns = gf_timers_deadline(core->timers);
         gf_visits_open(core);
     }
@@ -241,7 +241,7 @@ static void core_count_turn(struct gf_core *core)
 static bool core_needs_thread(const struct gf_core *core)
 {
     return core->stopping || core_has_deferred(core) || gf_visit_needs_driver(core) ||
-           gf_timers_deadline(core->timers) < core->sleeps_until_ns;
+           !gf_mesh_is_flushed(core) || gf_timers_deadline(core->timers) < core->sleeps_until_ns;
 }
 
 bool gf_core_take(struct gf_core *core, struct gf_core *peer)

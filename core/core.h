@@ -51,7 +51,7 @@ struct gf_core {
     struct gf_visits *visits;         /* owned */
     struct gf_multicasts *multicasts; /* owned */
     const struct gf_multicast_hooks *multicast_hooks; /* NULL: no core posts any */
-    uint32_t visit_kinds;          /* a bit for each kind of message that may lead to a visit */
+    bool has_visits;                                  /* it is open while it sleeps (visit.h) */
     uint32_t visit_count_max;      /* more messages than these are worth the peer's own thread */
     _Atomic uint64_t visits_count; /* that this core has had, or was awake for */
     uint64_t sleeps_until_ns;      /* while it is open to visits */

@@ -25,23 +25,24 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/buf.h"
 #include "core/core.h"
 #include "core/multicast.h"
 #include "core/ring.h"
 
 #define BATCH_MAX 64
-#define URGENT_WEIGHT 64                       /* less is not worth a system call of its own */
-#define CORE_CREDITS_MAX (4 * GF_MESH_CREDITS) /* for all peers: 256 KiB of rings */
-
-_Static_assert((GF_MESH_CREDITS & (GF_MESH_CREDITS - 1)) == 0, "half of a ring's capacity");
+#define URGENT_WEIGHT 64 /* less is not worth a system call of its own */
+#define PLACES_MIN 256
+#define CORE_PLACES_MAX (4 * GF_MESH_PLACES) /* for all peers: 128 KiB of rings */
 
 /* What a core knows of one peer. */
 struct mesh_peer {
-    struct gf_ring in; /* peer pushes, this core pops */
-    uint32_t credits;  /* own messages that may still be posted to the peer; this core's */
-    uint32_t pushed;   /* messages pushed to the peer's ring since the last flush */
-    uint32_t weight;   /* ... and of alerts, together */
-    bool needs_thread; /* some of them are not for a visit */
+    struct gf_ring in;     /* peer pushes, this core pops */
+    struct gf_buf backlog; /* messages for which the peer's ring had no room ... */
+    size_t backlog_done;   /* ... and the bytes of those that have been pushed since */
+    uint32_t pushed;       /* messages pushed to the peer's ring since the last flush */
+    uint32_t weight;       /* ... and of alerts, together */
+    bool needs_thread;     /* some of them are not for a visit */
 };
 
 struct gf_mesh {
@@ -53,15 +54,14 @@ struct gf_mesh {
     struct mesh_peer peers[];               /* `count`; the core's own is unused */
 };
 
-/* There is a ring for each pair of cores: with all credits, those of 64 cores would take 256
- * MiB. */
-static uint32_t peer_credits(uint16_t count)
+/* There is a ring for each pair of cores: at full size, those of 64 cores would take 128 MiB. */
+static uint32_t ring_places(uint16_t count)
 {
-    uint32_t credits = GF_MESH_CREDITS;
+    uint32_t places = GF_MESH_PLACES;
 
-    while (credits > GF_MESH_CREDITS_MIN && credits * count > CORE_CREDITS_MAX)
-        credits /= 2;
-    return credits;
+    while (places > PLACES_MIN && places * count > CORE_PLACES_MAX)
+        places /= 2;
+    return places;
 }
 
 struct gf_mesh *gf_mesh_create(uint16_t count)
@@ -73,11 +73,8 @@ struct gf_mesh *gf_mesh_create(uint16_t count)
     GF_ASSERT(count <= GF_CORES_MAX);
     memset(mesh, 0, size);
     mesh->count = count;
-    for (uint16_t i = 0; count > 1 && i < count; i++) {
-        mesh->peers[i].credits = peer_credits(count);
-        /* It holds the messages of both directions, so it is never full. */
-        gf_ring_init(&mesh->peers[i].in, 2 * mesh->peers[i].credits);
-    }
+    for (uint16_t i = 0; count > 1 && i < count; i++)
+        gf_ring_init(&mesh->peers[i].in, ring_places(count));
     return mesh;
 }
 
@@ -85,21 +82,11 @@ void gf_mesh_destroy(struct gf_mesh *mesh)
 {
     if (!mesh)
         return;
-    for (uint16_t i = 0; i < mesh->count; i++)
+    for (uint16_t i = 0; i < mesh->count; i++) {
         gf_ring_deinit(&mesh->peers[i].in);
+        gf_buf_deinit(&mesh->peers[i].backlog);
+    }
     gf_free(GF_MEMORY_OTHER, mesh);
-}
-
-uint32_t gf_mesh_credits(const struct gf_core *core, uint16_t to)
-{
-    GF_ASSERT(to < core->count);
-    GF_ASSERT(to != core->id);
-    return core->mesh->peers[to].credits;
-}
-
-bool gf_mesh_can_post(const struct gf_core *core, uint16_t to)
-{
-    return gf_mesh_credits(core, to) > 0;
 }
 
 static void mesh_weigh(struct gf_mesh *mesh, uint16_t to, uint32_t weight)
@@ -122,48 +109,67 @@ void gf_mesh_alert(struct gf_core *core, uint16_t to, uint32_t weight, bool need
     }
 }
 
-static void mesh_push(struct gf_core *core, uint16_t to, struct gf_message *message)
+static bool ring_push(struct gf_core *core, uint16_t to, struct gf_message *message)
 {
-    struct gf_mesh *mesh = core->mesh;
     bool pushed = gf_ring_push(&core->peers[to]->mesh->peers[core->id].in, message);
 
-    GF_ASSERT(pushed); /* the ring holds the credits of both directions */
-    mesh->peers[to].pushed++;
-    mesh_weigh(mesh, to, 1);
+    core->mesh->peers[to].pushed += pushed;
+    return pushed;
 }
 
-bool gf_mesh_post(struct gf_core *core, uint16_t to, struct gf_message *message)
+/* Returns whether the backlog is empty. */
+static bool backlog_push(struct gf_core *core, uint16_t to)
 {
+    struct mesh_peer *peer = &core->mesh->peers[to];
+
+    for (; peer->backlog_done < peer->backlog.size; peer->backlog_done += sizeof(void *)) {
+        if (!ring_push(core, to, *(void **)(void *)(peer->backlog.data + peer->backlog_done)))
+            break;
+    }
+    if (peer->backlog_done == peer->backlog.size) {
+        gf_buf_deinit(&peer->backlog);
+        peer->backlog_done = 0;
+    } else if (peer->backlog_done > peer->backlog.size / 2) {
+        gf_buf_consume(&peer->backlog, peer->backlog_done);
+        peer->backlog_done = 0;
+    }
+    return peer->backlog.size == 0;
+}
+
+static void mesh_push(struct gf_core *core, uint16_t to, struct gf_message *message, bool may_visit)
+{
+    struct mesh_peer *peer = &core->mesh->peers[to];
+
     gf_core_assert_here(core->id);
-    if (!gf_mesh_can_post(core, to))
-        return false;
-    core->mesh->peers[to].credits--;
-    core->mesh->peers[to].needs_thread |= !(core->visit_kinds >> (message->kind & 31) & 1);
-    message->home = core->id;
-    mesh_push(core, to, message);
-    return true;
+    GF_ASSERT(to < core->count);
+    GF_ASSERT(to != core->id);
+    if (peer->backlog.size > 0 || !ring_push(core, to, message)) {
+        gf_buf_add(&peer->backlog, (struct gf_bytes){(const char *)&message, sizeof(void *)});
+        may_visit = false;
+    }
+    peer->needs_thread |= !may_visit;
+    mesh_weigh(core->mesh, to, 1);
+}
+
+void gf_mesh_post(struct gf_core *core, struct gf_message *message)
+{
+    GF_ASSERT(message->home == core->id);
+    mesh_push(core, message->to, message, message->may_visit);
 }
 
 void gf_mesh_return(struct gf_core *core, struct gf_message *message)
 {
-    gf_core_assert_here(core->id);
-    GF_ASSERT(message->home < core->count);
-    GF_ASSERT(message->home != core->id);
-    core->mesh->peers[message->home].needs_thread = true;
-    mesh_push(core, message->home, message);
+    mesh_push(core, message->home, message, false);
 }
 
 /* One batch from a peer; the messages' own cache lines come from the other core, so they are asked
  * for before they are needed. */
-static void mesh_deliver(struct gf_core *core, struct mesh_peer *peer, void **batch, uint32_t count)
+static void mesh_deliver(struct gf_core *core, void **batch, uint32_t count)
 {
     struct gf_message **messages = (struct gf_message **)batch;
 
     for (uint32_t i = 0; i < count; i++)
         __builtin_prefetch(messages[i]);
-    for (uint32_t i = 0; i < count; i++)
-        peer->credits += messages[i]->home == core->id;
-    GF_ASSERT(peer->credits <= GF_MESH_CREDITS);
     core->receive(core, messages, count);
 }
 
@@ -181,7 +187,7 @@ static uint32_t mesh_poll_peer(struct gf_core *core, struct mesh_peer *peer)
         uint32_t left = waiting - done;
         uint32_t count = gf_ring_pop(&peer->in, batch, left < BATCH_MAX ? left : BATCH_MAX);
 
-        mesh_deliver(core, peer, batch, count);
+        mesh_deliver(core, batch, count);
         done += count;
     }
     gf_ring_release(&peer->in);
@@ -216,17 +222,22 @@ bool gf_mesh_claim(struct gf_core *peer)
 bool gf_mesh_flush(struct gf_core *core)
 {
     struct gf_mesh *mesh = core->mesh;
+    uint16_t dirty_count = mesh->dirty_count;
     bool has_visited = false;
 
-    for (uint16_t i = 0; i < mesh->dirty_count; i++) {
+    mesh->dirty_count = 0;
+    for (uint16_t i = 0; i < dirty_count; i++) {
         struct gf_core *peer = core->peers[mesh->dirty[i]];
         struct mesh_peer *known = &mesh->peers[peer->id];
+        bool is_behind = known->backlog.size > 0 && !backlog_push(core, peer->id);
         uint32_t count = known->pushed;
         bool may_visit = !known->needs_thread && known->weight <= core->visit_count_max;
 
         known->pushed = 0;
         known->weight = 0;
-        known->needs_thread = false;
+        known->needs_thread = is_behind;
+        if (is_behind)
+            mesh_weigh(mesh, peer->id, 1);
         gf_ring_publish(&peer->mesh->peers[core->id].in); /* P1 */
         if (!gf_mesh_claim(peer))                         /* P2 */
             continue;
@@ -235,8 +246,12 @@ bool gf_mesh_flush(struct gf_core *core)
         else
             core->driver->ops->wake(core->driver, peer->driver);
     }
-    mesh->dirty_count = 0;
     return has_visited;
+}
+
+bool gf_mesh_is_flushed(const struct gf_core *core)
+{
+    return core->mesh->dirty_count == 0;
 }
 
 bool gf_mesh_sleep(struct gf_core *core)

@@ -1,54 +1,47 @@
 /* All rings of one core: post a message to another core, receive what others post.
  *
  * One single-producer single-consumer ring per ordered pair of cores. A message is a struct the
- * home core allocated and still owns; the other core borrows it and posts the same pointer back.
+ * home core allocated and still owns; the other core borrows it for as long as it likes, and posts
+ * the same pointer back.
  *
- * Credits: a core has at most `GF_MESH_CREDITS` messages of its own at each peer. gf_mesh_post
- * spends one and can say "full"; gf_mesh_return gives it back and cannot fail, because a ring holds
- * the credits of both directions. Full is back-pressure: the caller stops reading what produces
- * messages.
+ * A post cannot fail. What finds the ring full waits in a backlog, in order, and its core does not
+ * sleep meanwhile. So whoever makes messages must bound their number.
  *
  * Posts of a turn become visible to the peer in the "rings out" phase, with one wake per sleeping
  * peer and turn. The peer is visited instead (visit.h) if it was only lent messages, all of them
- * are of gf_core.visit_kinds, and they are not too many. A returned message would make it send an
- * answer, which takes its thread anyway.
+ * allow that, and they are not too many. A returned message would make it send an answer, which
+ * takes its thread anyway.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#define GF_MESH_CREDITS 4096    /* with up to four cores; fewer with more cores ... */
-#define GF_MESH_CREDITS_MIN 256 /* ... down to this */
+#define GF_MESH_PLACES 4096 /* of a ring, with up to four cores; fewer with more */
 
 struct gf_core;
 struct gf_mesh;
+struct gf_message_kind;
 
-/* First member of everything that travels between cores. */
+/* Part of everything that travels between cores. Its home core sets all fields. */
 struct gf_message {
-    uint16_t home; /* core that allocated it; set by gf_mesh_post */
-    uint16_t kind; /* the upper layer's; below 32 */
+    const struct gf_message_kind *kind; /* the upper layer's */
+    uint16_t home;
+    uint16_t to;
+    bool may_visit; /* handling it needs nothing that belongs to a thread */
 };
 
 /* Called on the receiving core, in the "rings in" phase, with up to 64 messages at a time in the
  * order they were posted by their sender: own messages that came back have home == this core. */
 typedef void gf_mesh_receive(struct gf_core *core, struct gf_message **messages, uint32_t count);
 
-/* gf_mesh_can_post - a post to `core` would succeed now. */
-bool gf_mesh_can_post(const struct gf_core *core, uint16_t to);
-
-/* gf_mesh_credits - so many posts to `core` would succeed now. */
-uint32_t gf_mesh_credits(const struct gf_core *core, uint16_t to);
-
-/* gf_mesh_post - lend a message to core `to` (not this one).
- *
- * Called by  the message's home core.
- * Returns    false when the credits are used up; the caller keeps the message.
- */
-bool gf_mesh_post(struct gf_core *core, uint16_t to, struct gf_message *message);
-
-/* gf_mesh_return - give a borrowed message back to message->home (not this core). */
+/* gf_mesh_post - on its home core: lend it to message->to, which is another one.
+ * gf_mesh_return - on any other core: give it back. */
+void gf_mesh_post(struct gf_core *core, struct gf_message *message);
 void gf_mesh_return(struct gf_core *core, struct gf_message *message);
+
+/* gf_mesh_is_flushed - all that this core has posted or returned is in the rings. */
+bool gf_mesh_is_flushed(const struct gf_core *core);
 
 /* The rest is the reactor's (core/core.c). */
 

@@ -1,6 +1,5 @@
 gf_library(shards
   engine.c
-  inbox.c
   modules.c
   server.c
   shutdown.c
@@ -410,7 +409,7 @@ gf_library(shards
   execution/jobs/job_fiber.c
   execution/jobs/request_run.c
   execution/jobs/row_job.c
-  execution/jobs/scan_relay.c
+  execution/batches/scan_relay.c
 
   execution/run/execute.c
   execution/run/prefetch.c
@@ -595,7 +594,6 @@ gf_library(shards
   base/placement/shared.c
   base/placement/shared_list.c
 
-  base/partitions/detached.c
   base/partitions/events.c
   base/partitions/hidden.c
   base/partitions/idle_mark.c
@@ -608,8 +606,8 @@ gf_library(shards
   base/partitions/lock_key.c
   base/partitions/lock_refuse.c
   base/partitions/lock_wait.c
+  base/partitions/message.c
   base/partitions/name_table.c
-  base/partitions/outbox.c
   base/partitions/partition.c
   base/partitions/plugin.c
   base/partitions/prefix_set.c

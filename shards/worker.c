@@ -26,6 +26,7 @@
 #include "shards/engine.h"
 #include "shards/execution/batches/batching.h"
 #include "shards/execution/batches/loan.h"
+#include "shards/execution/batches/scan_relay.h"
 #include "shards/execution/batches/order.h"
 #include "shards/execution/clients/listener.h"
 #include "shards/execution/dispatch/admission.h"
@@ -47,7 +48,6 @@
 #include "shards/execution/script_store/script_record.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/execution/transactions/transaction.h"
-#include "shards/inbox.h"
 #include "shards/server.h"
 #include "shards/services/courier/couriers.h"
 #include "shards/services/from_redis/source.h"
@@ -66,6 +66,19 @@
 #include "shards/storage/memory/background.h"
 #include "shards/tick.h"
 
+static void messages_receive(struct gf_core *core, struct gf_message **messages, uint32_t count)
+{
+    struct gf_worker *worker = gf_worker_of(core);
+
+    gf_timing_turn(worker);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct gf_message_kind *kind = messages[i]->kind;
+
+        (messages[i]->home == core->id ? kind->home : kind->arrive)(worker, messages[i]);
+    }
+    gf_timing_batch(worker);
+}
+
 static bool circuit_step(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
 {
     return gf_spread_step(conn, words, count) || gf_search_step(conn, words, count) ||
@@ -75,6 +88,7 @@ static bool circuit_step(struct gf_conn *conn, const struct gf_bytes *words, uin
 static const struct gf_request_hooks request_hooks = {
     .admit_user = gf_admit_user,
     .postpone = gf_route_to_slices,
+    .scan_goes_on = gf_scan_relay_goes_on,
     .row_home = gf_batching_row_home,
     .monitor = gf_monitor_feed,
     .publish = gf_publish_dispatch,
@@ -336,7 +350,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
                                  .requests_generation = 1};
     core->owner = worker;
     core->may_buffer = gf_conn_may_buffer;
-    core->receive = gf_inbox_receive;
+    core->receive = messages_receive;
     worker->conn_hooks = &conn_hooks;
     worker->memory_hooks = &memory_hooks;
     gf_settings_copy(&worker->settings, &server->settings);
@@ -344,7 +358,6 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_access_init(worker);
     gf_list_init(&worker->conns);
     gf_list_init(&worker->requests_free);
-    gf_list_init(&worker->outbox);
     gf_list_init(&worker->corked);
     gf_throttle_init(&worker->throttle);
     gf_client_memory_init(worker);
@@ -439,7 +452,6 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_watch_deinit(worker);
     gf_stamps_stop(worker);
     gf_hints_deinit(worker);
-    gf_core_defer_cancel(worker->core, &worker->outbox_op);
     gf_timer_stop(worker->core, &worker->cork_timer);
     gf_timer_stop(worker->core, &worker->client_memory.recount);
     if (!worker->server->leaves_data || atomic_load(&worker->server->restarts))

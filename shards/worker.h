@@ -146,25 +146,21 @@ struct gf_worker {
     struct gf_timer tick;
     const struct gf_conn_hooks *conn_hooks;
     struct gf_incident_period incidents[GF_INCIDENTS_COUNT];
-    struct gf_list corked;      /* gf_conn.cork_link: wait for answers of other cores */
-    struct gf_timer cork_timer; /* ... until then                                   */
-    struct gf_list outbox;      /* gf_outgoing.link: messages the rings had no room for */
-    struct gf_op outbox_op;
-    struct gf_pressure pressure;        /* asking the core with most keys to evict          */
-    struct gf_watch_sink watch;         /* WATCH                                            */
-    struct gf_waiting waiting;          /* who waits for keys                               */
-    struct gf_slicing slicing;          /* commands that run in slices                      */
-    struct gf_durable durable;          /* the log, and who waits for it                    */
-    struct gf_epoch_core epoch;         /* ... what it writes together with others          */
-    struct gf_loading loading;          /* the start: until it serves                       */
-    struct gf_progress progress;        /* ... how far it is; read by every core            */
-    struct gf_record record;            /* what commands change, on its way to the log      */
-    struct gf_clock_watch clock_watch;  /* jumps of the system's clock                     */
-    struct gf_compact compact;          /* the log, written anew when it is too large       */
-    struct gf_replay replay;            /* the log on its way back, at the start            */
-    uint32_t places_kept[GF_CORES_MAX]; /* by home: messages that wait here (detached.h)      */
-    uint32_t reattaches_live;           /* under way from here (detached.h)                     */
-    uint32_t plain_jobs_live;           /* commands and EXECs that lock (scripts/job.h)      */
+    struct gf_list corked;             /* gf_conn.cork_link: wait for answers of other cores */
+    struct gf_timer cork_timer;        /* ... until then                                   */
+    struct gf_pressure pressure;       /* asking the core with most keys to evict          */
+    struct gf_watch_sink watch;        /* WATCH                                            */
+    struct gf_waiting waiting;         /* who waits for keys                               */
+    struct gf_slicing slicing;         /* commands that run in slices                      */
+    struct gf_durable durable;         /* the log, and who waits for it                    */
+    struct gf_epoch_core epoch;        /* ... what it writes together with others          */
+    struct gf_loading loading;         /* the start: until it serves                       */
+    struct gf_progress progress;       /* ... how far it is; read by every core            */
+    struct gf_record record;           /* what commands change, on its way to the log      */
+    struct gf_clock_watch clock_watch; /* jumps of the system's clock                     */
+    struct gf_compact compact;         /* the log, written anew when it is too large       */
+    struct gf_replay replay;           /* the log on its way back, at the start            */
+    uint32_t plain_jobs_live;          /* commands and EXECs that lock (scripts/job.h)      */
     uint32_t partition_tasks_live; /* under way from here (partition_task.h)                    */
     uint32_t handovers_live;       /* connections on their way to other cores          */
     uint32_t handovers_stopped;    /* fanouts that must see every connection */

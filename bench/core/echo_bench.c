@@ -125,14 +125,15 @@ static bool conn_hop(struct echo_conn *conn)
     struct gf_link *link;
     struct echo_hop *hop;
 
-    if (core->count == 1 || !gf_mesh_can_post(core, to))
+    if (core->count == 1)
         return false;
     link = gf_list_pop_front(&conn->echo->hops_free);
     hop = link ? gf_container(link, struct echo_hop, link)
                : gf_alloc_aligned(GF_MEMORY_OTHER, sizeof(*hop), GF_CACHE_LINE);
-    *hop = (struct echo_hop){.conn = conn};
+    *hop = (struct echo_hop){.message = {.home = core->id, .to = to}, .conn = conn};
     conn->away++;
-    return gf_mesh_post(core, to, &hop->message);
+    gf_mesh_post(core, &hop->message);
+    return true;
 }
 
 static void echo_receive(struct gf_core *core, struct gf_message **messages, uint32_t count)

@@ -43,8 +43,10 @@ static void bench_start(struct bench *bench)
 
     bench->begin_ns = core->driver->ops->now_ns(core->driver);
     bench->left = bench->total;
-    for (uint32_t i = 0; i < bench->in_flight; i++)
-        (void)gf_mesh_post(core, 1, &bench->messages[i]); /* fewer than there are credits */
+    for (uint32_t i = 0; i < bench->in_flight; i++) {
+        bench->messages[i].to = 1;
+        gf_mesh_post(core, &bench->messages[i]);
+    }
 }
 
 static void begin_done(struct gf_op *op, int result)
@@ -84,7 +86,7 @@ static void receive_home(struct gf_core *core, struct gf_message **messages, uin
 
     for (uint32_t i = 0; i < count; i++) {
         if (bench->left > bench->in_flight)
-            (void)gf_mesh_post(core, 1, messages[i]);
+            gf_mesh_post(core, messages[i]);
         bench->left--;
     }
     if (bench->left == 0)

@@ -1,4 +1,4 @@
-/* The mesh: credits, batches, and wake-ups that are never lost. */
+/* The mesh: full rings, batches, and wake-ups that are never lost. */
 #include <criterion/criterion.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -9,6 +9,7 @@
 #include "core/thread.h"
 #include "core/visit.h"
 
+#define MANY (3 * GF_MESH_PLACES)
 #define ROUNDS 3000 /* hops of one message, each of which may have to wake a sleeper */
 
 typedef int driver_create(const struct gf_driver_options *options, struct gf_driver **ret_driver);
@@ -23,8 +24,8 @@ TestSuite(mesh, .timeout = 60);
 struct pair {
     struct gf_core cores[2];
     struct gf_core *peers[2];
-    struct gf_message messages[GF_MESH_CREDITS + 1];
-    struct gf_message *got[2 * GF_MESH_CREDITS + 2]; /* on either core, in order */
+    struct gf_message messages[MANY];
+    struct gf_message *got[2 * MANY]; /* on either core, in order */
     uint32_t got_count;
     uint32_t batch_max;
 };
@@ -61,6 +62,12 @@ static void pair_turn(uint16_t id)
     gf_core_enter(&pair.cores[0]);
 }
 
+static void pair_send(uint32_t index, bool may_visit)
+{
+    pair.messages[index] = (struct gf_message){.to = 1, .may_visit = may_visit};
+    gf_mesh_post(&pair.cores[0], &pair.messages[index]);
+}
+
 static void pair_stop(void)
 {
     gf_core_enter(NULL);
@@ -68,34 +75,41 @@ static void pair_stop(void)
     gf_core_deinit(&pair.cores[1]);
 }
 
-Test(mesh, refuses_a_post_beyond_the_credits_and_takes_one_when_they_are_back)
+Test(mesh, keeps_the_order_of_more_messages_than_its_rings_hold)
 {
-    pair_start();
-    for (uint32_t i = 0; i < GF_MESH_CREDITS; i++)
-        cr_assert(gf_mesh_post(&pair.cores[0], 1, &pair.messages[i]));
-    cr_assert_not(gf_mesh_can_post(&pair.cores[0], 1));
-    cr_assert_not(gf_mesh_post(&pair.cores[0], 1, &pair.messages[GF_MESH_CREDITS]));
+    uint32_t arrived = 0, returned = 0;
+    static bool has_arrived[MANY];
 
-    pair_turn(0); /* rings out */
-    pair_turn(1); /* received and returned, all of them */
-    cr_assert_eq(pair.got_count, GF_MESH_CREDITS);
-    cr_assert_eq(pair.batch_max, 64);
-    for (uint32_t i = 0; i < GF_MESH_CREDITS; i++)
-        cr_assert_eq(pair.got[i], &pair.messages[i], "in the order they were posted");
-    cr_assert_not(gf_mesh_can_post(&pair.cores[0], 1));
+    pair_start();
+    for (uint32_t i = 0; i < MANY - 1; i++)
+        pair_send(i, false);
     pair_turn(0);
-    cr_assert_eq(pair.got_count, 2 * GF_MESH_CREDITS);
-    cr_assert(gf_mesh_post(&pair.cores[0], 1, &pair.messages[GF_MESH_CREDITS]));
-    pair_turn(0);
+    cr_assert_not(gf_mesh_is_flushed(&pair.cores[0]));
+    cr_assert_not(gf_mesh_sleep(&pair.cores[0]));
     pair_turn(1);
-    pair_turn(0);
+    cr_assert_eq(pair.got_count, GF_MESH_PLACES);
+    cr_assert_eq(pair.batch_max, 64);
+    pair_send(MANY - 1, false); /* the ring has room, but others are waiting */
+    for (int i = 0; i < 4; i++) {
+        pair_turn(0);
+        pair_turn(1);
+    }
+    cr_assert_eq(pair.got_count, 2 * MANY);
+    for (uint32_t i = 0; i < pair.got_count; i++) {
+        uint32_t index = (uint32_t)(pair.got[i] - pair.messages);
+
+        cr_assert_eq(index, has_arrived[index] ? returned++ : arrived++);
+        has_arrived[index] = true;
+    }
+    cr_assert(gf_mesh_sleep(&pair.cores[0]));
+    cr_assert(gf_mesh_sleep(&pair.cores[1]));
     pair_stop();
 }
 
 Test(mesh, shows_a_post_to_the_peer_only_in_rings_out)
 {
     pair_start();
-    cr_assert(gf_mesh_post(&pair.cores[0], 1, &pair.messages[0]));
+    pair_send(0, false);
     pair_turn(1);
     cr_assert_eq(pair.got_count, 0);
     pair_turn(0);
@@ -118,11 +132,10 @@ static void visit_received(struct gf_core *core, struct gf_message **messages, u
     pair_received(core, messages, count);
 }
 
-/* Core 1 is as if its thread waited in the kernel, for a second. Kind 0 may lead to a visit. */
+/* Core 1 is as if its thread waited in the kernel, for a second. */
 static void pair_start_asleep(void)
 {
     pair_start();
-    pair.cores[0].visit_kinds = 1;
     pair.cores[0].visit_count_max = 2;
     pair.cores[1].receive = visit_received;
     pair.cores[1].sleeps_until_ns = gf_core_clock_ns(&pair.cores[1]) + 1000000000u;
@@ -131,12 +144,10 @@ static void pair_start_asleep(void)
 }
 
 /* Posts so many messages, and turns core 0. Returns whether core 1 has been woken. */
-static bool pair_post(uint32_t count, uint16_t kind)
+static bool pair_post(uint32_t count, bool may_visit)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        pair.messages[i].kind = kind;
-        cr_assert(gf_mesh_post(&pair.cores[0], 1, &pair.messages[i]));
-    }
+    for (uint32_t i = 0; i < count; i++)
+        pair_send(i, may_visit);
     pair_turn(0);
     return !gf_mesh_claim(&pair.cores[1]);
 }
@@ -144,15 +155,15 @@ static bool pair_post(uint32_t count, uint16_t kind)
 Test(mesh, a_visit_brings_the_answers_within_the_turn)
 {
     pair_start_asleep();
-    cr_assert_not(pair_post(2, 0));
+    cr_assert_not(pair_post(2, true));
     cr_assert_eq(pair.got_count, 4);
     pair_stop();
 }
 
-Test(mesh, wakes_for_another_kind_of_message)
+Test(mesh, wakes_for_a_message_that_allows_no_visit)
 {
     pair_start_asleep();
-    cr_assert(pair_post(1, 1));
+    cr_assert(pair_post(1, false));
     cr_assert_eq(pair.got_count, 0);
     pair_stop();
 }
@@ -160,7 +171,7 @@ Test(mesh, wakes_for_another_kind_of_message)
 Test(mesh, wakes_for_many_messages)
 {
     pair_start_asleep();
-    cr_assert(pair_post(3, 0));
+    cr_assert(pair_post(3, true));
     cr_assert_eq(pair.got_count, 0);
     pair_stop();
 }
@@ -185,7 +196,7 @@ Test(mesh, a_visit_wakes_the_peer_for_an_earlier_timer)
 {
     pair_start_asleep();
     on_visit = timer_begin;
-    cr_assert(pair_post(1, 0));
+    cr_assert(pair_post(1, true));
     cr_assert_eq(pair.got_count, 2);
     gf_core_enter(&pair.cores[1]);
     gf_timer_stop(&pair.cores[1], &early);
@@ -213,7 +224,7 @@ Test(mesh, an_operation_of_a_visit_is_started_by_the_owner)
     driver = pair.cores[1].driver;
     closing.handle = driver->ops->listen(driver, "127.0.0.1", 0, false);
     on_visit = close_begin;
-    cr_assert(pair_post(1, 0));
+    cr_assert(pair_post(1, true));
     cr_assert_eq(closing.state, 0);
     for (uint32_t turn = 0; turn < 3; turn++)
         pair_turn(1);
@@ -224,8 +235,6 @@ Test(mesh, an_operation_of_a_visit_is_started_by_the_owner)
 /* ---- Cores on threads of their own, asleep most of the time ---- */
 
 #define PARTY_CORES 3
-
-enum { KIND_HOP, KIND_FINISHED, KIND_GOODBYE };
 
 struct hop {
     struct gf_message message;
@@ -247,9 +256,15 @@ struct party {
     driver_create *create;
 };
 
-static uint32_t party_visit_kinds;
+static bool party_visits;
 
 static struct party party;
+
+static void party_post(struct gf_core *core, uint16_t to, struct gf_message *message)
+{
+    *message = (struct gf_message){.home = core->id, .to = to, .may_visit = party_visits};
+    gf_mesh_post(core, message);
+}
 
 static void party_begin(struct gf_op *op, int result)
 {
@@ -259,7 +274,7 @@ static void party_begin(struct gf_op *op, int result)
     (void)result;
     for (uint16_t to = 0; to < PARTY_CORES; to++)
         if (to != core->id)
-            gf_mesh_post(core, to, &party.hops[core->id][to].message);
+            party_post(core, to, &party.hops[core->id][to].message);
 }
 
 static int party_start(struct gf_core *core, void *context)
@@ -274,10 +289,8 @@ static void party_core_through(struct gf_core *core)
 {
     if (++party.cores_through < PARTY_CORES)
         return;
-    for (uint16_t to = 1; to < PARTY_CORES; to++) {
-        party.goodbyes[to].kind = KIND_GOODBYE;
-        gf_mesh_post(core, to, &party.goodbyes[to]);
-    }
+    for (uint16_t to = 1; to < PARTY_CORES; to++)
+        party_post(core, to, &party.goodbyes[to]);
     gf_core_stop(core);
 }
 
@@ -286,16 +299,15 @@ static void party_hop_home(struct gf_core *core, struct hop *hop)
     struct gf_message *finished = &party.finished[core->id];
 
     if (++hop->rounds < ROUNDS) {
-        gf_mesh_post(core, (uint16_t)(hop - party.hops[core->id]), &hop->message);
+        party_post(core, (uint16_t)(hop - party.hops[core->id]), &hop->message);
         return;
     }
     if (++party.hops_through[core->id] < PARTY_CORES - 1)
         return;
-    finished->kind = KIND_FINISHED;
     if (core->id == 0)
         party_core_through(core);
     else
-        gf_mesh_post(core, 0, finished);
+        party_post(core, 0, finished);
 }
 
 static void party_received(struct gf_core *core, struct gf_message **messages, uint32_t count)
@@ -303,9 +315,9 @@ static void party_received(struct gf_core *core, struct gf_message **messages, u
     for (uint32_t i = 0; i < count; i++) {
         struct gf_message *message = messages[i];
 
-        if (message->kind == KIND_GOODBYE)
+        if (message == &party.goodbyes[core->id])
             gf_core_stop(core);
-        else if (message->kind == KIND_FINISHED)
+        else if (message == &party.finished[message->home])
             party_core_through(core);
         else if (message->home == core->id)
             party_hop_home(core, gf_container(message, struct hop, message));
@@ -324,7 +336,7 @@ static void party_run(driver_create *create)
         party.peers[i] = &party.cores[i];
         cr_assert_eq(gf_core_init(&party.cores[i], i, PARTY_CORES, party.peers), GF_OK);
         party.cores[i].receive = party_received;
-        party.cores[i].visit_kinds = party_visit_kinds;
+        party.cores[i].has_visits = party_visits;
         party.cores[i].visit_count_max = UINT32_MAX;
         party.threads[i] = (struct gf_thread){.core = &party.cores[i], .start = party_start};
     }
@@ -348,7 +360,7 @@ Test(mesh, loses_no_wake_up_between_sleeping_cores_on_epoll)
 
 Test(mesh, loses_no_wake_up_between_cores_that_visit_each_other)
 {
-    party_visit_kinds = 1u << KIND_HOP | 1u << KIND_FINISHED | 1u << KIND_GOODBYE;
+    party_visits = true;
     party_run(gf_driver_epoll_create);
 }
 

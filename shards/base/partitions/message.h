@@ -1,21 +1,24 @@
-/* The kinds of messages between cores. shards/inbox.c has a row of handlers for each. */
+/* Messages between the cores of a node. One may also be for its own core.
+ *
+ *     home: gf_message_send --> `to`: kind->arrive ... gf_message_return --> home: kind->home
+ *
+ * Those from one core to another arrive in order. On one core, the handlers run within the calls.
+ */
 #pragma once
 
-enum gf_message_kind {
-    GF_MESSAGE_REQUEST,        /* struct gf_request           */
-    GF_MESSAGE_PARTICIPANT,    /* struct gf_participant       */
-    GF_MESSAGE_FANOUT,         /* struct gf_fanout_leg (fanout.h) */
-    GF_MESSAGE_HANDOVER,       /* struct gf_handover          */
-    GF_MESSAGE_PRESSURE,       /* struct gf_pressure          */
-    GF_MESSAGE_MONITOR,        /* struct gf_monitor_batch     */
-    GF_MESSAGE_PARTITION_TASK, /* struct gf_partition_task             */
-    GF_MESSAGE_PUBLISH,        /* struct gf_publish_leg       */
-    GF_MESSAGE_CHANGE,         /* struct gf_change (change.h) */
-    GF_MESSAGE_WAIT,           /* a step of a waiter          */
-    GF_MESSAGE_DRAFT,          /* struct gf_draft_batch       */
-    GF_MESSAGE_SEARCH,         /* struct gf_search_part */
-    GF_MESSAGE_BATCH,          /* struct gf_core_batch, only on its way home */
-    GF_MESSAGE_DETACHED,       /* any: it waits over there (detached.h) */
-    GF_MESSAGE_REATTACH,       /* struct gf_reattach              */
-    GF_MESSAGE_KINDS_COUNT
+#include "core/mesh.h"
+
+struct gf_worker;
+
+struct gf_message_kind {
+    void (*arrive)(struct gf_worker *worker, struct gf_message *message);
+    void (*home)(struct gf_worker *worker, struct gf_message *message);
+    bool may_visit; /* as in struct gf_message */
 };
+
+/* gf_message_of - on its home core. */
+struct gf_message gf_message_of(const struct gf_worker *worker, const struct gf_message_kind *kind,
+                                uint16_t to);
+
+void gf_message_send(struct gf_worker *worker, struct gf_message *message);
+void gf_message_return(struct gf_worker *worker, struct gf_message *message);

@@ -115,9 +115,9 @@ static bool may_use_data(const struct gf_conn *conn)
 bool gf_gate_is_drained(const struct gf_worker *worker)
 {
     return worker->requests_live == worker->gate->placeholders_count &&
-           worker->partition_tasks_live == 0 && worker->reattaches_live == 0 &&
-           worker->waiting.alive == 0 && gf_list_empty(&worker->scripts->batches) &&
-           !worker->pressure.out && gf_deliveries_quiet(worker) && gf_catalog_is_quiet(worker) &&
+           worker->partition_tasks_live == 0 && worker->waiting.alive == 0 &&
+           gf_list_empty(&worker->scripts->batches) && !worker->pressure.out &&
+           gf_deliveries_quiet(worker) && gf_catalog_is_quiet(worker) &&
            !conns_any(worker, may_use_data);
 }
 

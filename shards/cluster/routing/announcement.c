@@ -115,7 +115,7 @@ enum gf_admission_verdict gf_announcement_admit(struct gf_conn *conn,
         worker->spread->announcement = GF_ANNOUNCING;
         request = gf_spread_job_aside(conn, announce, announce_ended, worker->spread)->request;
         gf_request_retire(worker, request);
-        gf_request_start(worker, request);
+        gf_request_arrive(worker, request);
     }
     return gf_spread_hold(conn);
 }

@@ -367,7 +367,7 @@ static void attempt_start(struct gf_blocked *blocked)
     gf_request_retire(conn->worker, blocked->plug);
     request->caller.tracks = blocked->terms.flags & GF_CIRCUIT_TRACKS;
     gf_request_retire(conn->worker, request);
-    gf_request_start(conn->worker, request);
+    gf_request_arrive(conn->worker, request);
 }
 
 static void scout_ended(void *owner, bool may_have_run)

@@ -41,7 +41,7 @@ void gf_spread_job_start(struct gf_conn *conn, const struct gf_command *command,
     gf_list_push_back(&conn->requests, &request->link);
     conn->requests_count++;
     gf_conn_hold(conn);
-    gf_request_start(conn->worker, request);
+    gf_request_arrive(conn->worker, request);
 }
 
 struct gf_job *gf_spread_job_aside(struct gf_conn *conn, gf_spread_job_run *run,

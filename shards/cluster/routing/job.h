@@ -18,7 +18,7 @@ void gf_spread_job_start(struct gf_conn *conn, const struct gf_command *command,
 bool gf_spread_job_runs_here(const struct gf_command *command);
 
 /* gf_spread_job_aside - a job whose request has no place in the connection's pipeline. The caller
- * may fill in more, and calls gf_request_start. `ended` follows, and gets `owner`. */
+ * may fill in more, and calls gf_request_arrive. `ended` follows, and gets `owner`. */
 struct gf_job *gf_spread_job_aside(struct gf_conn *conn, gf_spread_job_run *run,
                                    void (*ended)(void *owner), void *owner);
 

@@ -527,8 +527,9 @@ void gf_node_participant_step(struct gf_conn *conn, const struct gf_bytes *words
     if (p->holds_conn)
         gf_conn_hold(conn);
     if (is_new)
-        gf_request_start(conn->worker,
-                         gf_spread_job_aside(conn, participant_run, participant_ended, p)->request);
+        gf_request_arrive(
+            conn->worker,
+            gf_spread_job_aside(conn, participant_run, participant_ended, p)->request);
     else if (p->batch)
         gf_hold_wake(&p->batch->hold);
 }

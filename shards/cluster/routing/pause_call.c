@@ -163,5 +163,5 @@ void gf_pause_call_delay_exec(struct gf_conn *conn)
     gf_list_push_front(&conn->requests, &plug->link);
     conn->requests_count++;
     gf_request_retire(conn->worker, job->request);
-    gf_request_start(conn->worker, job->request);
+    gf_request_arrive(conn->worker, job->request);
 }

@@ -8,12 +8,12 @@
 #include "modules/registry.h"
 #include "modules/strict.h"
 #include "shards/base/partitions/lock_key.h"
-#include "shards/base/partitions/outbox.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/routing/read_locks.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/served.h"
+#include "shards/execution/batches/batching.h"
 #include "shards/execution/blocking/waiter.h"
 #include "shards/execution/jobs/request_run.h"
 #include "shards/execution/run/execute.h"
@@ -384,7 +384,7 @@ void gf_read_batch_start(struct gf_worker *worker, uint16_t core, struct gf_buf 
     struct gf_request *request;
     struct batch *batch;
 
-    if (core != worker->core->id && !gf_outbox_room_for_request(worker, core)) {
+    if (!gf_batching_has_room(worker, core)) {
         gf_buf_deinit(bytes);
         done(owner, GF_BYTES(""));
         return;
@@ -396,7 +396,7 @@ void gf_read_batch_start(struct gf_worker *worker, uint16_t core, struct gf_buf 
     request->command = gf_registry_find(worker->plugins->registry, GF_BYTES("PING"));
     request->errand = &batch->errand;
     request->owner = core;
-    gf_request_start(worker, request);
+    gf_batching_start(worker, request);
 }
 
 static void answer_send(void *owner, struct gf_bytes answer)

@@ -314,7 +314,7 @@ static void locked_start(struct gf_conn_reads *own, struct gf_read *read)
     worker->counters.spread_reads_locked++;
     job->request->caller.client = 0;
     gf_request_retire(worker, job->request);
-    gf_request_start(worker, job->request);
+    gf_request_arrive(worker, job->request);
 }
 
 static void first_failed(struct gf_conn_reads *own, struct gf_read *first)

@@ -112,7 +112,7 @@ static void search_start(const struct search *wanted)
 
     gf_conn_hold(conn);
     gf_request_retire(conn->worker, request);
-    gf_request_start(conn->worker, request);
+    gf_request_arrive(conn->worker, request);
 }
 
 /* ---- what a request lacks -------------------------------------------------------------------- */

@@ -377,7 +377,7 @@ static void group_start(struct gf_writes *writes, struct gf_list *due)
     job = gf_spread_job_aside(member_next(group, NULL)->conn, group_run, group_ended, group);
     job->request->caller.hasty = false;
     gf_request_retire(worker, job->request);
-    gf_request_start(worker, job->request);
+    gf_request_arrive(worker, job->request);
 }
 
 static void leave_done(struct gf_op *op, int result)

@@ -2,7 +2,6 @@
 #include "shards/execution/batches/balance.h"
 
 #include "core/core.h"
-#include "shards/base/partitions/message.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -22,11 +21,6 @@
 #define DOUBLINGS_MAX 4u    /* ... up to so many times */
 #define ROUND_TICKS 20u     /* then connections come back that had followed one key */
 #define SPREAD_VISIT_MAX 16 /* messages; more are worth running in parallel */
-
-/* Their handlers need nothing that belongs to a thread. */
-#define VISIT_KINDS                                                                                \
-    (1u << GF_MESSAGE_REQUEST | 1u << GF_MESSAGE_PARTICIPANT | 1u << GF_MESSAGE_WAIT |             \
-     1u << GF_MESSAGE_PARTITION_TASK)
 
 /* ---- the policy ------------------------------------------------------------------------------ */
 
@@ -223,6 +217,6 @@ void gf_balance_init(struct gf_worker *worker)
         return;
     worker->balance.round = 1;
     worker->balance.tick_ns = gf_core_clock_ns(worker->core);
-    worker->core->visit_kinds = VISIT_KINDS;
+    worker->core->has_visits = true;
     worker->core->visit_count_max = UINT32_MAX;
 }

@@ -376,7 +376,7 @@ void gf_batch_answer_early(struct gf_worker *worker, const struct gf_batch_set *
     (void)gf_timing_batch(worker);
 }
 
-void gf_batching_settled(struct gf_worker *worker, struct gf_message *message)
+void gf_batch_settled(struct gf_worker *worker, struct gf_message *message)
 {
     struct gf_core_batch *batch = gf_container(message, struct gf_core_batch, message);
 

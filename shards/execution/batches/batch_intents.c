@@ -114,7 +114,6 @@ static void rider_turn_back(const struct gf_batch_span *span)
     struct gf_request *request = span->place;
 
     span->conn->batched_count -= request->conn != NULL;
-    request->message.kind = GF_MESSAGE_REQUEST;
     request->row = (struct gf_row){0};
     request->partitions_count = 0; /* its job locks them */
     job_start(span->conn, request);

@@ -1,5 +1,4 @@
 /* Requests and participants that a set carries whole. See batching.h. */
-#include "shards/base/partitions/detached.h"
 #include "shards/execution/batches/batch_fill.h"
 #include "shards/execution/batches/batch_intents.h"
 #include "shards/execution/batches/batching.h"
@@ -40,7 +39,6 @@ void gf_batching_add_request(struct gf_request *request)
     struct gf_batching *batching = worker->batching;
 
     GF_ASSERT(!batching->span.place);
-    request->message.kind = GF_MESSAGE_DETACHED; /* it has no place in a ring */
     request->row.is_rider = request->row.is_placed = true;
     rider_add(batching, request->owner,
               (struct gf_rider){.message = &request->message,
@@ -59,21 +57,40 @@ void gf_batching_add_request(struct gf_request *request)
     conn->has_hopped = true;
 }
 
+void gf_batching_carry(struct gf_worker *worker, struct gf_request *request)
+{
+    rider_add(worker->batching, request->owner, (struct gf_rider){.message = &request->message},
+              NULL);
+    if (request->owner == worker->core->id)
+        return;
+    worker->counters.commands_remote++;
+    if (request->conn)
+        request->conn->has_hopped = true;
+}
+
+void gf_batching_start(struct gf_worker *worker, struct gf_request *request)
+{
+    if (request->owner == worker->core->id)
+        gf_request_arrive(worker, request);
+    else
+        gf_batching_carry(worker, request);
+}
+
 bool gf_batching_add_participants(struct gf_worker *worker, struct gf_participant *participants,
                                   uint32_t count)
 {
     const struct gf_txn_terms *terms = participants->terms;
 
     for (const struct gf_participant *p = participants; p < participants + count; p++) {
-        if (p->is_in_set && !gf_batch_fits_at(worker, p->outgoing.to))
+        if (p->is_in_set && !gf_batch_fits_at(worker, p->message.to))
             return false;
     }
     for (struct gf_participant *p = participants; p < participants + count; p++) {
         bool is_judged = p->step == GF_STEP_LOCK && terms->is_placed;
 
         if (p->is_in_set)
-            rider_add(worker->batching, p->outgoing.to,
-                      (struct gf_rider){.message = &p->outgoing.message,
+            rider_add(worker->batching, p->message.to,
+                      (struct gf_rider){.message = &p->message,
                                         .sender = TXN_SENDER | (uintptr_t)p->txn,
                                         .keys_count = is_judged ? p->keys_count : 0,
                                         .wants_all = is_judged && terms->is_whole},
@@ -109,9 +126,10 @@ static bool request_arrive(struct gf_worker *worker, struct gf_request *request)
         return false;
     }
     if (request->message.home == worker->core->id ||
-        (events_count == worker->audience.events_count && !request->caller.tracks))
+        (events_count == worker->audience.events_count && !request->caller.tracks &&
+         !request->errand))
         return true;
-    gf_detached_return(worker, &request->message, GF_MESSAGE_REQUEST);
+    gf_request_return(worker, request);
     return false;
 }
 

@@ -4,7 +4,6 @@
 #include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "protocol/reply_budget.h"
-#include "shards/base/partitions/detached.h"
 #include "shards/execution/batches/batch_intents.h"
 #include "shards/execution/batches/batch_set.h"
 #include "shards/execution/batches/batching.h"
@@ -110,8 +109,7 @@ static void chunk_renew(struct runner *runner)
 
 /* ---- leaving the batch ----------------------------------------------------------------------- */
 
-/* The command becomes a request of its home core. It has no place in a ring. It takes along what
- * the command has replied. */
+/* The command becomes a request of its home core. It takes along what the command has replied. */
 static struct gf_request *request_make(struct runner *runner, const struct gf_batched *batched)
 {
     struct gf_worker *worker = runner->worker;
@@ -125,8 +123,7 @@ static struct gf_request *request_make(struct runner *runner, const struct gf_ba
     chunk_renew(runner);
 
     gf_request_give(worker, request);
-    request->message =
-        (struct gf_message){.home = runner->batch->part.home, .kind = GF_MESSAGE_DETACHED};
+    request->message.home = runner->batch->part.home;
     request->command = batched->command;
     gf_request_set_key(request, batched->partitions[0], batched->key_hash);
     gf_request_set_words(request, runner->run.words, batched->words_count);
@@ -455,12 +452,7 @@ static inline void window_run(struct window *window, struct runner *runner)
 
 static void batch_settled(struct gf_worker *worker, struct gf_settle *settle)
 {
-    struct gf_core_batch *batch = gf_container(settle, struct gf_core_batch, settle);
-
-    if (batch->part.home == worker->core->id)
-        gf_batching_settled(worker, &batch->message);
-    else
-        gf_detached_return(worker, &batch->message, GF_MESSAGE_BATCH);
+    gf_message_return(worker, &gf_container(settle, struct gf_core_batch, settle)->message);
 }
 
 static void batch_leave(struct gf_op *op, int result)
@@ -473,7 +465,9 @@ static void batch_leave(struct gf_op *op, int result)
 /* The message must not be home before the batch is, so it never leaves within this call. */
 static void batch_await(struct gf_worker *worker, struct gf_core_batch *batch, uint64_t position)
 {
-    batch->message = (struct gf_message){.home = batch->part.home, .kind = GF_MESSAGE_DETACHED};
+    static const struct gf_message_kind kind = {.home = gf_batch_settled};
+
+    batch->message = (struct gf_message){.kind = &kind, .home = batch->part.home};
     batch->settle = (struct gf_settle){.position = position, .done = batch_settled};
     batch->leave.done = batch_leave;
     if (position != 0 && gf_durable_wait(worker, &batch->settle))

@@ -60,7 +60,7 @@ struct gf_batch_result {
 /* A request or a participant that travels with a batch, and runs behind its rows. */
 struct gf_rider {
     struct gf_message *message;
-    uint64_t sender;     /* its client, or its transaction: all of one are turned back, or none */
+    uint64_t sender;     /* its client or transaction, or 0: all of one are turned back, or none */
     uint32_t keys_first; /* in gf_core_batch.rider_hashes; of those that must meet no intent */
     uint32_t keys_count;
     bool wants_all; /* ... or all keys */
@@ -220,6 +220,9 @@ static inline void gf_batch_append_reply(struct gf_chain *out, struct gf_bytes r
 /* The hooks of the multicast: batch_run.c and batch_answer.c. */
 void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part);
 void gf_batch_returned(struct gf_core *core, struct gf_list *parts);
+
+/* gf_batch_settled - the message of a batch is home. */
+void gf_batch_settled(struct gf_worker *worker, struct gf_message *message);
 
 /* gf_batch_answer_early - hands out the first replies of spans that still wait for some core. */
 void gf_batch_answer_early(struct gf_worker *worker, const struct gf_batch_set *set);

@@ -32,7 +32,6 @@
 struct gf_ahead;
 struct gf_command;
 struct gf_conn;
-struct gf_message;
 struct gf_participant;
 struct gf_request;
 struct gf_transaction;
@@ -66,6 +65,12 @@ bool gf_batching_leave(struct gf_conn *conn, const struct gf_ahead *ahead);
 bool gf_batching_has_room(const struct gf_worker *worker, uint16_t core);
 void gf_batching_add_request(struct gf_request *request);
 
+/* gf_batching_carry - the same for a request that names no key: a job, a stop of SCAN, or the reads
+ * of another node. No intent turns it back.
+ * gf_batching_start - ... but one for this core arrives at once. */
+void gf_batching_carry(struct gf_worker *worker, struct gf_request *request);
+void gf_batching_start(struct gf_worker *worker, struct gf_request *request);
+
 /* gf_batching_add_participants - gf_txn_hooks.post. */
 bool gf_batching_add_participants(struct gf_worker *worker, struct gf_participant *participants,
                                   uint32_t count);
@@ -93,9 +98,6 @@ void gf_batching_close(struct gf_conn *conn);
 
 /* gf_batching_post_if_full - between two dispatches. */
 void gf_batching_post_if_full(struct gf_worker *worker);
-
-/* gf_batching_settled - GF_MESSAGE_BATCH: the disk has what the replies of a batch speak of. */
-void gf_batching_settled(struct gf_worker *worker, struct gf_message *message);
 
 /* gf_batching_row_home - a row that its set waits for is home. Returns whether it is a part, which
  * the set has taken. */

@@ -1,19 +1,18 @@
 /* The way of a waiter's next step to the core that does it. See waiter.h.
  *
  * Any core may send a step to any other. The message returns to its sender at once: what has to
- * wait for a lock or for the disk is a stand-in request (wait_run.c), and keeps no place in a ring.
+ * wait for a lock or for the disk is a stand-in request (wait_run.c).
  */
 #include "core/alloc.h"
-#include "core/assert.h"
 #include "core/core.h"
-#include "shards/base/partitions/outbox.h"
+#include "shards/base/partitions/message.h"
 #include "shards/execution/blocking/wait_confirm.h"
 #include "shards/execution/blocking/wait_line.h"
 #include "shards/worker.h"
 
 struct step_message {
-    struct gf_outgoing outgoing; /* first */
-    struct gf_waiter *waiter;    /* a reference */
+    struct gf_message message;
+    struct gf_waiter *waiter; /* a reference */
     enum gf_wait_step step;
     uint32_t index;
 };
@@ -76,6 +75,27 @@ static void step_do(struct gf_worker *worker, struct gf_waiter *waiter, enum gf_
     }
 }
 
+static void step_arrive(struct gf_worker *worker, struct gf_message *message)
+{
+    const struct step_message *it = gf_container(message, struct step_message, message);
+
+    step_do(worker, it->waiter, it->step, it->index);
+    gf_waiters_after(worker);
+    gf_message_return(worker, message);
+}
+
+static void step_home(struct gf_worker *worker, struct gf_message *message)
+{
+    struct step_message *it = gf_container(message, struct step_message, message);
+
+    (void)worker;
+    gf_waiter_release(it->waiter);
+    gf_free(GF_MEMORY_OTHER, it);
+}
+
+static const struct gf_message_kind step_kind = {
+    .arrive = step_arrive, .home = step_home, .may_visit = true};
+
 void gf_wait_step(struct gf_worker *worker, struct gf_waiter *waiter, enum gf_wait_step step,
                   uint32_t index)
 {
@@ -88,12 +108,12 @@ void gf_wait_step(struct gf_worker *worker, struct gf_waiter *waiter, enum gf_wa
     }
     message = gf_alloc(GF_MEMORY_OTHER, sizeof(*message));
     *message = (struct step_message){
-        .outgoing = {.message = {.home = worker->core->id, .kind = GF_MESSAGE_WAIT}, .to = core},
+        .message = gf_message_of(worker, &step_kind, core),
         .waiter = gf_waiter_acquire(waiter),
         .step = step,
         .index = index,
     };
-    gf_outbox_post(worker, &message->outgoing);
+    gf_message_send(worker, &message->message);
 }
 
 void gf_wait_step_everywhere(struct gf_worker *worker, struct gf_waiter *waiter,
@@ -110,23 +130,5 @@ void gf_wait_step_everywhere(struct gf_worker *worker, struct gf_waiter *waiter,
         told[place->core] = true;
         gf_wait_step(worker, waiter, step, i);
     }
-    gf_waiter_release(waiter);
-}
-
-void gf_wait_step_arrive(struct gf_worker *worker, struct gf_message *message)
-{
-    const struct step_message *it = (struct step_message *)message;
-
-    step_do(worker, it->waiter, it->step, it->index);
-    gf_waiters_after(worker);
-    gf_mesh_return(worker->core, message);
-}
-
-void gf_wait_step_home(struct gf_worker *worker, struct gf_message *message)
-{
-    struct gf_waiter *waiter = ((struct step_message *)message)->waiter;
-
-    GF_ASSERT(message->home == worker->core->id);
-    gf_free(GF_MEMORY_OTHER, message);
     gf_waiter_release(waiter);
 }

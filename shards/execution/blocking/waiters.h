@@ -25,7 +25,6 @@
 #include "shards/execution/requests/waiting.h"
 
 struct gf_conn;
-struct gf_message;
 struct gf_partition;
 struct gf_request;
 struct gf_worker;
@@ -81,10 +80,6 @@ void gf_waiters_returned(struct gf_worker *worker, struct gf_partition *partitio
 
 /* gf_waiters_needed_keys - keys whose deletion would end a wait, as it does that of XREADGROUP. */
 uint64_t gf_waiters_needed_keys(const struct gf_partition *partition);
-
-/* GF_MESSAGE_WAIT: on the core that it was sent to, and back at its sender. */
-void gf_wait_step_arrive(struct gf_worker *worker, struct gf_message *message);
-void gf_wait_step_home(struct gf_worker *worker, struct gf_message *message);
 
 /* gf_waiters_check - asserts the invariants. gf_waiters_check_settled - when nothing is under way
  * on any core: nobody waits for a value that is there, and no line stands still. */

@@ -177,7 +177,7 @@ static void writes_ended(struct gf_worker *worker, struct gf_partition_task *tas
 static void writes_await_done(struct gf_worker *worker, struct gf_partition_task *task)
 {
     (void)worker;
-    writes_await(gf_container(task, struct gf_fanout_command, writes), task->outgoing.to + 1);
+    writes_await(gf_container(task, struct gf_fanout_command, writes), task->message.to + 1);
 }
 
 /* Goes through the cores from this one on, and then asks all logs. A transaction cannot wait for

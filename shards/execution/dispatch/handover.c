@@ -5,9 +5,19 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/base/partitions/lifecycle.h"
+#include "shards/base/partitions/message.h"
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/worker.h"
+
+struct handover {
+    struct gf_message message;
+    int handle;
+    struct gf_session session;
+    struct gf_buf in;
+    uint64_t users_digest; /* of the old core */
+    bool is_adopted;       /* set by the new core */
+};
 
 /* Something of it is its core's. */
 static bool conn_must_stay(const struct gf_conn *conn)
@@ -92,10 +102,40 @@ void gf_handover_spread(struct gf_conn *conn)
     gf_handover_consider(conn);
 }
 
+static void handover_arrive(struct gf_worker *worker, struct gf_message *message)
+{
+    struct handover *handover = gf_container(message, struct handover, message);
+
+    gf_shutdown_more(worker);
+    gf_balance_follow(worker);
+    handover->is_adopted = handover->users_digest == worker->users.digest;
+    if (handover->is_adopted)
+        (void)gf_conn_adopt(worker, handover->handle, &handover->session, &handover->in,
+                            handover->session.commands > 0 ? worker->balance.round : 0);
+    gf_message_return(worker, &handover->message);
+}
+
+static void handover_home(struct gf_worker *worker, struct gf_message *message)
+{
+    struct handover *handover = gf_container(message, struct handover, message);
+
+    GF_ASSERT(worker->handovers_live > 0);
+    worker->handovers_live--;
+    if (!handover->is_adopted) {
+        gf_shutdown_more(worker);
+        gf_auth_review(
+            gf_conn_adopt(worker, handover->handle, &handover->session, &handover->in, 0));
+    }
+    gf_free(GF_MEMORY_OTHER, handover);
+}
+
+static const struct gf_message_kind handover_kind = {.arrive = handover_arrive,
+                                                     .home = handover_home};
+
 void gf_handover_try(struct gf_conn *conn)
 {
     struct gf_worker *worker = conn->worker;
-    struct gf_handover *handover;
+    struct handover *handover;
 
     GF_ASSERT(conn->moving);
     GF_ASSERT(conn->away_core != worker->core->id);
@@ -109,9 +149,7 @@ void gf_handover_try(struct gf_conn *conn)
         return; /* when its answers are sent */
     gf_conn_log(conn, GF_INCIDENT_CONNECTION, "moves to core %u", conn->away_core);
     handover = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*handover));
-    handover->outgoing.message =
-        (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_HANDOVER};
-    handover->outgoing.to = conn->away_core;
+    handover->message = gf_message_of(worker, &handover_kind, conn->away_core);
     handover->handle = conn->handle;
     handover->session = conn->session;
     handover->in = conn->in;
@@ -121,28 +159,5 @@ void gf_handover_try(struct gf_conn *conn)
     worker->counters.handovers++;
     worker->handovers_live++;
     gf_conn_forget(conn);
-    gf_outbox_post(worker, &handover->outgoing);
-}
-
-void gf_handover_arrive(struct gf_worker *worker, struct gf_handover *handover)
-{
-    gf_shutdown_more(worker);
-    gf_balance_follow(worker);
-    handover->is_adopted = handover->users_digest == worker->users.digest;
-    if (handover->is_adopted)
-        (void)gf_conn_adopt(worker, handover->handle, &handover->session, &handover->in,
-                            handover->session.commands > 0 ? worker->balance.round : 0);
-    gf_mesh_return(worker->core, &handover->outgoing.message);
-}
-
-void gf_handover_home(struct gf_worker *worker, struct gf_handover *handover)
-{
-    GF_ASSERT(worker->handovers_live > 0);
-    worker->handovers_live--;
-    if (!handover->is_adopted) {
-        gf_shutdown_more(worker);
-        gf_auth_review(
-            gf_conn_adopt(worker, handover->handle, &handover->session, &handover->in, 0));
-    }
-    gf_free(GF_MEMORY_OTHER, handover);
+    gf_message_send(worker, &handover->message);
 }

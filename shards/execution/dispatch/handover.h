@@ -16,21 +16,10 @@
  */
 #pragma once
 
-#include "core/buf.h"
-#include "shards/base/partitions/outbox.h"
 #include "shards/execution/clients/conn.h"
 
 #define GF_HANDOVER_AFTER 64 /* commands in a row for one other core: no accident */
 #define GF_HANDOVER_WORTH 16 /* commands: a connection that has sent so many is worth a move */
-
-struct gf_handover {
-    struct gf_outgoing outgoing; /* first */
-    int handle;
-    struct gf_session session;
-    struct gf_buf in;
-    uint64_t users_digest; /* of the old core */
-    bool is_adopted;       /* set by the new core */
-};
 
 /* gf_handover_consider - begin to move it if it should and can. */
 void gf_handover_consider(struct gf_conn *conn);
@@ -41,9 +30,3 @@ void gf_handover_spread(struct gf_conn *conn);
 /* gf_handover_try - called when a moving connection has stopped receiving. Sends it off if it has
  * nothing in flight. If hand-overs are stopped, the connection continues on this core. */
 void gf_handover_try(struct gf_conn *conn);
-
-/* gf_handover_arrive - on the new core. */
-void gf_handover_arrive(struct gf_worker *worker, struct gf_handover *handover);
-
-/* gf_handover_home - on the old core: the message came back. */
-void gf_handover_home(struct gf_worker *worker, struct gf_handover *handover);

@@ -9,14 +9,13 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "modules/strict.h"
-#include "shards/base/partitions/outbox.h"
 #include "shards/execution/batches/batching.h"
 #include "shards/execution/batches/borrow.h"
 #include "shards/execution/batches/order.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/dispatch/handover.h"
 #include "shards/execution/jobs/request_run.h"
-#include "shards/execution/jobs/scan_relay.h"
+#include "shards/execution/batches/scan_relay.h"
 #include "shards/execution/requests/answer.h"
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/requests/request.h"
@@ -90,7 +89,6 @@ void gf_route_to_slices(struct gf_conn *conn, struct gf_worker *owner, const str
     request = request_for_owner(conn, ahead, words, &plan);
     gf_plan_deinit(&plan);
     GF_ASSERT(request->owner == owner->core->id);
-    request->message.kind = GF_MESSAGE_DETACHED; /* it has no place in a ring */
     gf_request_slice(owner, request);
 }
 
@@ -162,12 +160,12 @@ static bool start_on_partitions(struct gf_conn *conn, const struct gf_ahead *ahe
     struct gf_worker *worker = conn->worker;
     struct gf_request *request;
 
-    if (plan->core != worker->core->id && !gf_outbox_room_for_request(worker, plan->core))
+    if (!gf_batching_has_room(worker, plan->core))
         return false;
     request = request_for_owner(conn, ahead, words, plan);
     if (ahead->command->flags & GF_CURSOR)
         gf_scan_relay_begin(conn, request);
-    gf_request_start(worker, request);
+    gf_batching_start(worker, request);
     if (conn->requests_count > 0 && !conn->held)
         gf_conn_drain(conn);
     return true;

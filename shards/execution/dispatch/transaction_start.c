@@ -3,7 +3,6 @@
 
 #include "core/core.h"
 #include "modules/registry.h"
-#include "shards/base/partitions/outbox.h"
 #include "shards/base/stats/timing.h"
 #include "shards/execution/batches/batching.h"
 #include "shards/execution/batches/borrow.h"
@@ -116,7 +115,7 @@ static bool exec_route(struct gf_conn *conn, const struct gf_command *exec, stru
         borrowed = exec_borrowed(conn, exec, plan);
     if (borrowed != GF_BORROW_NEVER)
         return borrowed == GF_BORROW_DONE;
-    if (owner != worker->core->id && !gf_outbox_room_for_request(worker, owner))
+    if (!gf_batching_has_room(worker, owner))
         return false;
     request = request_make(conn, exec);
     request->owner = owner;

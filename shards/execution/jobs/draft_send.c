@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/core.h"
+#include "core/text.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/store.h"
 #include "shards/base/partitions/command_run.h"
@@ -15,38 +16,41 @@
 
 #define LOOK_NS 250000u /* between two questions to a log that is behind */
 
-static void batch_append(struct gf_worker *worker, struct gf_draft_batch *batch)
+/* A message; it lives on the command's fiber. */
+struct draft_batch {
+    struct gf_message message;
+    uint16_t partition;
+    struct gf_buf entry; /* DRAFT steps; empty: it only asks. Owned */
+    bool must_wait;      /* the answer */
+    bool is_out;         /* the home core's */
+};
+
+static void batch_arrive(struct gf_worker *worker, struct gf_message *message)
 {
+    struct draft_batch *batch = gf_container(message, struct draft_batch, message);
+
     if (batch->entry.size > 0)
-        gf_record_pieces(worker, batch->partition,
-                         (struct gf_bytes){.data = batch->entry.data, .size = batch->entry.size});
+        gf_record_pieces(worker, batch->partition, gf_buf_bytes(&batch->entry));
     batch->must_wait = gf_draft_must_wait(worker);
+    gf_message_return(worker, message);
 }
 
-void gf_draft_batch_arrive(struct gf_worker *worker, struct gf_draft_batch *batch)
-{
-    batch_append(worker, batch);
-    gf_mesh_return(worker->core, &batch->outgoing.message);
-}
-
-void gf_draft_batch_home(struct gf_worker *worker, struct gf_draft_batch *batch)
+static void batch_home(struct gf_worker *worker, struct gf_message *message)
 {
     (void)worker;
-    batch->is_out = false;
+    gf_container(message, struct draft_batch, message)->is_out = false;
 }
 
+static const struct gf_message_kind batch_kind = {.arrive = batch_arrive, .home = batch_home};
+
 /* Returns with an empty batch, when the log has the pieces and can take more. */
-static void batch_send(struct gf_worker *worker, struct gf_slice *slice,
-                       struct gf_draft_batch *batch)
+static void batch_send(struct gf_worker *worker, struct gf_slice *slice, struct draft_batch *batch)
 {
     uint64_t rest_ns = 0;
 
     do {
-        batch->is_out = batch->outgoing.to != worker->core->id;
-        if (batch->is_out)
-            gf_outbox_post(worker, &batch->outgoing);
-        else
-            batch_append(worker, batch);
+        batch->is_out = true;
+        gf_message_send(worker, &batch->message);
         do
             gf_slice_pause(slice, rest_ns);
         while (batch->is_out);
@@ -56,7 +60,7 @@ static void batch_send(struct gf_worker *worker, struct gf_slice *slice,
 }
 
 /* Adds pieces until the slice is over. Returns false when the last one is among them. */
-static bool batch_fill(struct gf_slice *slice, struct gf_draft_batch *batch, struct gf_tap *tap,
+static bool batch_fill(struct gf_slice *slice, struct draft_batch *batch, struct gf_tap *tap,
                        const struct gf_value *value)
 {
     struct gf_entry_state state = {0};
@@ -78,9 +82,8 @@ static void draft_write(struct gf_slice *slice, uint16_t partition, const struct
 {
     struct gf_worker *worker = slice->worker;
     const struct gf_registry *registry = worker->plugins->registry;
-    struct gf_draft_batch batch = {
-        .outgoing.message = {.home = worker->core->id, .kind = GF_MESSAGE_DRAFT},
-        .outgoing.to = worker->server->router.owners[partition],
+    struct draft_batch batch = {
+        .message = gf_message_of(worker, &batch_kind, worker->server->router.owners[partition]),
         .partition = partition,
     };
     struct gf_draft *draft = gf_alloc(GF_MEMORY_LOG, sizeof(*draft));

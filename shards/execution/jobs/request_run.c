@@ -5,14 +5,12 @@
 #include "core/core.h"
 #include "modules/registry.h"
 #include "protocol/reply_budget.h"
-#include "shards/base/partitions/detached.h"
 #include "shards/base/partitions/keys.h"
 #include "shards/base/stats/stats.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/jobs/exec_rows.h"
 #include "shards/execution/jobs/row_job.h"
-#include "shards/execution/jobs/scan_relay.h"
 #include "shards/execution/requests/pipeline.h"
 #include "shards/execution/run/execute.h"
 #include "shards/execution/run/slice.h"
@@ -159,23 +157,26 @@ bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
     return request_run_command(worker, request) || gf_request_run_again(worker, request);
 }
 
-/* Gives a request that ran here back to its home. */
-static void request_return(struct gf_worker *worker, struct gf_request *request)
+static void request_come_home(struct gf_worker *worker, struct gf_message *message)
 {
-    if (request->row.is_arriving)
+    gf_request_home(worker, gf_container(message, struct gf_request, message));
+}
+
+void gf_request_return(struct gf_worker *worker, struct gf_request *request)
+{
+    static const struct gf_message_kind kind = {.home = request_come_home};
+
+    if (request->row.is_arriving) {
         request->row.is_arriving = false;
-    else if (request->message.home == worker->core->id)
-        gf_request_home(worker, request);
-    else
-        gf_detached_return(worker, &request->message, GF_MESSAGE_REQUEST);
+        return;
+    }
+    request->message.kind = &kind;
+    gf_message_return(worker, &request->message);
 }
 
 static void request_settled(struct gf_worker *worker, struct gf_settle *settle)
 {
-    struct gf_request *request = gf_container(settle, struct gf_request, settle);
-
-    gf_detached_end(worker, &request->message);
-    request_return(worker, request);
+    gf_request_return(worker, gf_container(settle, struct gf_request, settle));
 }
 
 /* A whole pipeline can run here before its home core sees the first reply. */
@@ -201,23 +202,17 @@ static void request_finish(struct gf_worker *worker, struct gf_request *request)
 {
     if (GF_UNLIKELY(request->reply.sealed_size > 0))
         gf_request_limit_burst(worker, request);
-    if (GF_LIKELY(request->position == 0)) {
-        request_return(worker, request);
-        return;
-    }
     request->settle.position = request->position;
     request->settle.done = request_settled;
-    if (gf_epochs_wait(worker, &request->settle))
-        gf_detached_begin(worker, &request->message);
-    else
-        request_return(worker, request);
+    if (GF_LIKELY(request->position == 0) || !gf_epochs_wait(worker, &request->settle))
+        gf_request_return(worker, request);
 }
 
-/* It ran in one go, or in slices: others may have its keys. */
-static void request_ran(struct gf_worker *worker, struct gf_request *request)
+void gf_request_ran(struct gf_worker *worker, struct gf_request *request)
 {
     struct gf_exec_rows *exec = request->row.exec;
 
+    request->state = GF_REQUEST_DONE;
     if (request->row.is_part)
         gf_worker_stats_of(worker, request->command)->duration_ns += request->duration_ns;
     request->holds &= !exec;
@@ -231,9 +226,7 @@ static void request_ran(struct gf_worker *worker, struct gf_request *request)
 void gf_request_run_here(struct gf_worker *worker, struct gf_request *request)
 {
     if (gf_request_run(worker, request))
-        request_ran(worker, request);
-    else if (request->holds) /* in slices */
-        gf_detached_begin(worker, &request->message);
+        gf_request_ran(worker, request);
 }
 
 static void request_granted(struct gf_claim *claim)
@@ -242,7 +235,6 @@ static void request_granted(struct gf_claim *claim)
     struct gf_worker *worker = gf_worker_of(gf_core_here());
 
     GF_ASSERT(request->state == GF_REQUEST_WAITING);
-    gf_detached_end(worker, &request->message);
     gf_request_run_here(worker, request);
 }
 
@@ -272,23 +264,15 @@ static void request_refused(struct gf_claim *claim, enum gf_claim_refusal why)
 
     GF_ASSERT(request->state == GF_REQUEST_WAITING);
     request->holds = false;
-    gf_detached_end(worker, &request->message);
     gf_request_refuse(worker, request, gf_claim_refusal_message(why));
-    request_return(worker, request);
-}
-
-void gf_request_ran(struct gf_worker *worker, struct gf_request *request)
-{
-    request->state = GF_REQUEST_DONE;
-    gf_detached_end(worker, &request->message);
-    request_ran(worker, request);
+    gf_request_return(worker, request);
 }
 
 void gf_request_slice(struct gf_worker *worker, struct gf_request *request)
 {
     GF_ASSERT(request->state == GF_REQUEST_QUEUED);
     if (gf_request_run_again(worker, request))
-        request_ran(worker, request);
+        gf_request_ran(worker, request);
 }
 
 /* A stand-in has no client to tell. The other parts of a write may have run. */
@@ -351,7 +335,6 @@ void gf_request_arrive(struct gf_worker *worker, struct gf_request *request)
     if (request_claims(worker, request) && request->partitions_count > 0 &&
         !request_claim(worker, request)) {
         request->state = GF_REQUEST_WAITING;
-        gf_detached_begin(worker, &request->message);
         return;
     }
     gf_request_run_here(worker, request);
@@ -391,7 +374,7 @@ void gf_request_home(struct gf_worker *worker, struct gf_request *request)
         request->conn->batched_count--;
     if (GF_UNLIKELY(request->row.batch != NULL) && worker->request_hooks->row_home(worker, request))
         return;
-    if (GF_UNLIKELY(request->relay != NULL) && gf_scan_relay_goes_on(worker, request))
+    if (GF_UNLIKELY(request->relay != NULL) && worker->request_hooks->scan_goes_on(worker, request))
         return;
     held = request_holds(request);
     request->errand = NULL;
@@ -416,18 +399,4 @@ void gf_request_home(struct gf_worker *worker, struct gf_request *request)
         gf_conn_release(held);
     if (GF_UNLIKELY(errand != NULL))
         errand->done(worker, errand);
-}
-
-void gf_request_start(struct gf_worker *worker, struct gf_request *request)
-{
-    if (request->owner == worker->core->id) {
-        gf_request_arrive(worker, request);
-        return;
-    }
-    worker->counters.commands_remote++;
-    if (request->conn)
-        request->conn->has_hopped = true;
-    bool posted = gf_mesh_post(worker->core, request->owner, &request->message);
-
-    GF_ASSERT(posted); /* the caller asked gf_outbox_room_for_request */
 }

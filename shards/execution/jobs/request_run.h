@@ -6,10 +6,6 @@
 struct gf_reply;
 struct gf_run;
 
-/* gf_request_start - send a filled-in request of conn->requests to its owner, which may be this
- * core. Called on the home core, after gf_outbox_room_for_request. */
-void gf_request_start(struct gf_worker *worker, struct gf_request *request);
-
 /* gf_request_arrive - on the owner: run it, or let it wait behind a lock. */
 void gf_request_arrive(struct gf_worker *worker, struct gf_request *request);
 
@@ -27,7 +23,7 @@ bool gf_request_is_worth_slices(const struct gf_worker *worker, const struct gf_
  * must be free, and runs it again. Returns as gf_request_run. */
 bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request);
 
-/* gf_request_slice - in place of gf_request_start, for a command that has run on its home core and
+/* gf_request_slice - in place of gf_request_arrive, for a command that has run on its home core and
  * asked for slices. Its keys must be free. */
 void gf_request_slice(struct gf_worker *worker, struct gf_request *request);
 
@@ -58,6 +54,9 @@ void gf_request_foresee(struct gf_worker *worker, const struct gf_request *reque
 
 /* gf_request_let_go - unlock the keys that it holds, if any. */
 void gf_request_let_go(struct gf_worker *worker, struct gf_request *request);
+
+/* gf_request_return - on the owner: it is done, and goes home. */
+void gf_request_return(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_request_home - on the home core, done: its connection takes the reply. */
 void gf_request_home(struct gf_worker *worker, struct gf_request *request);

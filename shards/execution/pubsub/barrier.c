@@ -84,7 +84,7 @@ static void invalidation_delivered(struct gf_worker *worker, struct gf_publicati
             --leg->receivers > 0)
             continue;
         gf_list_remove(&leg->link);
-        gf_publish_leg_arrive(worker, leg);
+        gf_publish_leg_arrive(worker, &leg->message);
     }
 }
 

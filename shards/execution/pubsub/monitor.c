@@ -128,6 +128,42 @@ static void monitors_deliver(struct gf_worker *worker, const struct gf_chain *li
     }
 }
 
+static void monitors_flush_later(struct gf_worker *worker)
+{
+    if (!gf_op_is_deferred(&worker->monitors->flush))
+        gf_core_defer(worker->core, GF_PHASE_WORK, &worker->monitors->flush);
+}
+
+static void batch_arrive(struct gf_worker *worker, struct gf_message *message)
+{
+    struct gf_monitor_batch *batch = gf_container(message, struct gf_monitor_batch, message);
+    struct gf_link *link;
+
+    monitors_deliver(worker, &batch->lent);
+    while (batch->lent_lost && (link = gf_list_peek_front(&worker->monitors->conns))) {
+        struct gf_conn *conn = gf_container(link, struct gf_conn, monitor_link);
+
+        worker->counters.output_limit_disconnects++;
+        gf_monitor_remove(conn);
+        gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "MONITOR cannot keep up with the commands");
+    }
+    gf_message_return(worker, &batch->message);
+}
+
+static void batch_home(struct gf_worker *worker, struct gf_message *message)
+{
+    struct gf_monitor_batch *batch = gf_container(message, struct gf_monitor_batch, message);
+
+    GF_ASSERT(batch->away);
+    batch->away = false;
+    worker->monitors->batches_away--;
+    gf_chain_clear(&batch->lent);
+    if (batch->lost || !gf_chain_empty(&batch->lines))
+        monitors_flush_later(worker);
+}
+
+static const struct gf_message_kind batch_kind = {.arrive = batch_arrive, .home = batch_home};
+
 static void batch_lend(struct gf_worker *worker, struct gf_monitor_batch *batch, uint16_t core)
 {
     GF_ASSERT(!batch->away);
@@ -137,11 +173,9 @@ static void batch_lend(struct gf_worker *worker, struct gf_monitor_batch *batch,
     batch->lent_lost = batch->lost;
     batch->lost = false;
     batch->away = true;
-    batch->outgoing.message =
-        (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_MONITOR};
-    batch->outgoing.to = core;
+    batch->message = gf_message_of(worker, &batch_kind, core);
     worker->monitors->batches_away++;
-    gf_outbox_post(worker, &batch->outgoing);
+    gf_message_send(worker, &batch->message);
 }
 
 static void monitors_flush_done(struct gf_op *op, int result)
@@ -156,37 +190,6 @@ static void monitors_flush_done(struct gf_op *op, int result)
         if (!batch->away && (batch->lost || !gf_chain_empty(&batch->lines)))
             batch_lend(worker, batch, core);
     }
-}
-
-static void monitors_flush_later(struct gf_worker *worker)
-{
-    if (!gf_op_is_deferred(&worker->monitors->flush))
-        gf_core_defer(worker->core, GF_PHASE_WORK, &worker->monitors->flush);
-}
-
-void gf_monitor_batch_arrive(struct gf_worker *worker, struct gf_monitor_batch *batch)
-{
-    struct gf_link *link;
-
-    monitors_deliver(worker, &batch->lent);
-    while (batch->lent_lost && (link = gf_list_peek_front(&worker->monitors->conns))) {
-        struct gf_conn *conn = gf_container(link, struct gf_conn, monitor_link);
-
-        worker->counters.output_limit_disconnects++;
-        gf_monitor_remove(conn);
-        gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "MONITOR cannot keep up with the commands");
-    }
-    gf_mesh_return(worker->core, &batch->outgoing.message);
-}
-
-void gf_monitor_batch_home(struct gf_worker *worker, struct gf_monitor_batch *batch)
-{
-    GF_ASSERT(batch->away);
-    batch->away = false;
-    worker->monitors->batches_away--;
-    gf_chain_clear(&batch->lent);
-    if (batch->lost || !gf_chain_empty(&batch->lines))
-        monitors_flush_later(worker);
 }
 
 /* ---- lines --------------------------------------------------------------------------------- */

@@ -27,7 +27,7 @@
 #include "core/bytes.h"
 #include "core/driver.h"
 #include "core/list.h"
-#include "shards/base/partitions/outbox.h"
+#include "shards/base/partitions/message.h"
 
 struct gf_conn;
 struct gf_worker;
@@ -36,9 +36,9 @@ struct gf_worker;
 
 /* Lines for the monitors of one other core. */
 struct gf_monitor_batch {
-    struct gf_outgoing outgoing; /* first */
-    struct gf_chain lent;        /* the other core's while `away` */
-    struct gf_chain lines;       /* this core's: collected since */
+    struct gf_message message;
+    struct gf_chain lent;  /* the other core's while `away` */
+    struct gf_chain lines; /* this core's: collected since */
     bool away;
     bool lent_lost; /* lines are missing behind `lent` */
     bool lost;      /* lines are missing behind `lines` */
@@ -67,7 +67,3 @@ void gf_monitor_remove(struct gf_conn *conn);
 
 /* gf_monitor_feed - a command of `conn` is shown to the monitors of all cores. */
 void gf_monitor_feed(struct gf_conn *conn, const struct gf_bytes *words, uint32_t words_count);
-
-/* gf_monitor_batch_arrive - on the core of the monitors; gf_monitor_batch_home - it came back. */
-void gf_monitor_batch_arrive(struct gf_worker *worker, struct gf_monitor_batch *batch);
-void gf_monitor_batch_home(struct gf_worker *worker, struct gf_monitor_batch *batch);

@@ -73,10 +73,14 @@ void gf_publication_reached(struct gf_worker *worker, struct gf_publication *pub
     gf_free(GF_MEMORY_BUFFERS, publication);
 }
 
-void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg)
+static void leg_home(struct gf_worker *worker, struct gf_message *message)
 {
+    const struct gf_publish_leg *leg = gf_container(message, struct gf_publish_leg, message);
+
     gf_publication_reached(worker, leg->publication, leg->receivers);
 }
+
+static const struct gf_message_kind leg_kind = {.arrive = gf_publish_leg_arrive, .home = leg_home};
 
 static bool core_wants(const struct gf_worker *worker, uint16_t core, int kind)
 {
@@ -119,8 +123,7 @@ static struct gf_publication *publication_create(struct gf_worker *worker, int k
             continue;
         publication->legs[count++] = (struct gf_publish_leg){
             .publication = publication,
-            .outgoing = {.message = {.home = worker->core->id, .kind = GF_MESSAGE_PUBLISH},
-                         .to = core},
+            .message = gf_message_of(worker, &leg_kind, core),
         };
     }
     publication->legs_out = count;
@@ -151,14 +154,8 @@ void gf_publication_send(struct gf_worker *worker, struct gf_publication *public
         gf_publication_reached(worker, publication, 0);
         return;
     }
-    for (uint32_t i = 0; i < count; i++) {
-        struct gf_publish_leg *leg = &publication->legs[i];
-
-        if (leg->outgoing.to == worker->core->id)
-            gf_publish_leg_arrive(worker, leg);
-        else
-            gf_outbox_post(worker, &leg->outgoing);
-    }
+    for (uint32_t i = 0; i < count; i++)
+        gf_message_send(worker, &publication->legs[i].message);
     if (publication->leaves_node)
         worker->pubsub->deliveries.to_nodes(worker, publication);
 }
@@ -286,15 +283,6 @@ static bool fence_acquire(struct gf_worker *worker, bool wanted)
     return true;
 }
 
-static bool rings_have_room(const struct gf_worker *worker)
-{
-    for (uint16_t core = 0; core < worker->core->count; core++) {
-        if (core != worker->core->id && !gf_outbox_room_for_request(worker, core))
-            return false;
-    }
-    return true;
-}
-
 /* Whether a write of the connection is still on its way. None is before an earlier PUBLISH. */
 static bool has_write_under_way(const struct gf_conn *conn)
 {
@@ -360,8 +348,6 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
         gf_conn_drain(conn);
         return false;
     }
-    if (fenced && !rings_have_room(worker))
-        return false;
     publication = request_create(conn, ahead->command, words, fenced);
     request = publication->request;
     publication->leaves_node = leaves_node;

@@ -21,8 +21,8 @@
  * In a cluster with `sync`, a message waits until the write that caused it is committed. A plain
  * PUBLISH waits for the earlier writes of its connection.
  *
- * Bounded: one turn makes at most GF_DELIVERY_BUDGET deliveries. A PUBLISH that finds a ring full
- * is tried again later. The server's own messages cannot wait. When more than
+ * Bounded: one turn makes at most GF_DELIVERY_BUDGET deliveries. A PUBLISH counts in the window
+ * of its connection. The server's own messages cannot wait. When more than
  * GF_PUBLISH_WAITING_MAX bytes of them are under way, further ones are dropped, and the subscribers
  * that would miss them are disconnected.
  */
@@ -36,7 +36,7 @@
 #include "core/bytes.h"
 #include "core/driver.h"
 #include "core/list.h"
-#include "shards/base/partitions/outbox.h"
+#include "shards/base/partitions/message.h"
 #include "shards/execution/pubsub/tracking.h"
 
 struct gf_ahead;
@@ -70,7 +70,7 @@ enum gf_publication_kind {
 
 /* What one core does for a message. The home core's, or another's while it is lent to it. */
 struct gf_publish_leg {
-    struct gf_outgoing outgoing; /* first */
+    struct gf_message message;
     struct gf_publication *publication;
     struct gf_link link; /* the queue of the core that delivers */
     uint64_t sequence;   /* its place in that queue              */
@@ -182,9 +182,8 @@ void gf_publish_await(struct gf_worker *worker, uint64_t position, struct gf_op 
 /* gf_publish_run - the rows' run, within a transaction: answers when every core has delivered. */
 void gf_publish_run(struct gf_exec *x);
 
-/* gf_publish_leg_arrive - on another core; gf_publish_leg_home - back. */
-void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg);
-void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg);
+/* gf_publish_leg_arrive - the message of a leg, on the core of its receivers. */
+void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_message *message);
 
 /* gf_publication_reached - one leg less is out. The last one frees the publication. */
 void gf_publication_reached(struct gf_worker *worker, struct gf_publication *publication,

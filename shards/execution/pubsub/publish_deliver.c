@@ -289,17 +289,15 @@ static void drain_done(struct gf_op *op, int result)
         else if (!deliver_some(worker, leg, &budget))
             break;
         gf_list_remove(link);
-        if (leg->outgoing.message.home == worker->core->id)
-            gf_publish_leg_home(worker, leg);
-        else
-            gf_mesh_return(worker->core, &leg->outgoing.message);
+        gf_message_return(worker, &leg->message);
     }
     if (has_legs(deliveries) && !gf_op_is_deferred(op))
         gf_core_defer(worker->core, GF_PHASE_WORK, op);
 }
 
-void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg)
+void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_message *message)
 {
+    struct gf_publish_leg *leg = gf_container(message, struct gf_publish_leg, message);
     struct gf_pubsub *pubsub = worker->pubsub;
 
     if (leg->publication->kind == GF_PUBLICATION_BARRIER && gf_barrier_detains(worker, leg))

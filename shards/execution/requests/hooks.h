@@ -25,12 +25,13 @@ enum gf_admission_verdict {
 };
 
 struct gf_request_hooks {
-    /* See gf_admit_user, gf_route_to_slices and gf_batching_row_home. */
+    /* See gf_admit_user, gf_route_to_slices, gf_batching_row_home and gf_scan_relay_goes_on. */
     bool (*admit_user)(const struct gf_conn *conn, const struct gf_ahead *ahead,
                        const struct gf_bytes *words);
     void (*postpone)(struct gf_conn *conn, struct gf_worker *owner, const struct gf_ahead *ahead,
                      const struct gf_bytes *words);
     bool (*row_home)(struct gf_worker *worker, struct gf_request *request);
+    bool (*scan_goes_on)(struct gf_worker *worker, struct gf_request *request);
     /* Shows a command to the monitors. Called only while there are some. */
     void (*monitor)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t words_count);
     /* Starts a command with GF_PUBLISHES outside a transaction. false: try it again later. */

@@ -7,7 +7,7 @@
  *   home      owner          owner, behind        home
  *                            a lock
  *
- *   QUEUED  -> ARRIVED  [gf_request_arrive]     on the owner: with a set; a job or SCAN, by itself
+ *   QUEUED  -> ARRIVED  [gf_request_arrive]     on the owner; another core gets it with a set
  *   ARRIVED -> WAITING  [gf_request_arrive]     another command has locked its partition, or key
  *   ARRIVED -> DONE     [gf_request_run]        it goes back; the home core takes the reply
  *   WAITING -> DONE     [request_granted]       the same
@@ -67,15 +67,13 @@ struct gf_errand {
     bool pipelined; /* it does not hold its connection */
 };
 
-/* One SCAN in several stops (jobs/scan_relay.h). */
+/* One SCAN in several stops (batches/scan_relay.h). */
 struct gf_scan_relay {
     struct gf_scan_trip scan; /* travels with the request */
-    struct gf_request *request;
-    struct gf_op next;    /* deferred until the next turn: a stop on this core   */
-    uint32_t stops;       /* finished so far, not counting pauses */
-    bool several;         /* an earlier stop has answered */
-    struct gf_chain keys; /* what they found                                     */
-    uint64_t found;       /* keys in it                                          */
+    uint32_t stops;           /* finished so far, not counting pauses */
+    bool several;             /* an earlier stop has answered */
+    struct gf_chain keys;     /* what they found                                     */
+    uint64_t found;           /* keys in it                                          */
 };
 
 /* The long replies that a core has built for one client in one turn. None has been sent yet. */

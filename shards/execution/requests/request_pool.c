@@ -53,7 +53,7 @@ static inline struct gf_request *pool_acquire(struct gf_worker *worker)
         request_clear(request);
     }
     worker->requests_live++;
-    request->message = (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_REQUEST};
+    request->message = (struct gf_message){.home = worker->core->id};
     request->state = GF_REQUEST_QUEUED;
     request->duration_ns = 0;
     request->position = 0;

@@ -13,7 +13,7 @@
  */
 #pragma once
 
-#include "shards/base/partitions/outbox.h"
+#include "shards/base/partitions/message.h"
 #include "shards/storage/log/fanout.h"
 
 struct gf_staged_entry;
@@ -27,7 +27,7 @@ struct gf_change_scope {
 
 /* Embedded in its owner, who sets the callbacks and leaves it alone until `done`. */
 struct gf_change {
-    struct gf_outgoing outgoing; /* first */
+    struct gf_message message;
     struct gf_fanout round;
     bool awaits_commit; /* set by `decide`: `done` comes when the keeper's log is committed, too */
     struct gf_change_scope *scope; /* it waits for that commit, instead of `done`; or NULL */
@@ -41,7 +41,3 @@ struct gf_change {
 
 void gf_change_start(struct gf_worker *home, struct gf_change *change);
 void gf_change_spread(struct gf_worker *keeper, struct gf_change *change);
-
-/* The handlers of its message. */
-void gf_change_arrive(struct gf_worker *keeper, struct gf_change *change);
-void gf_change_home(struct gf_worker *home, struct gf_change *change);

@@ -1,6 +1,7 @@
 /* A command as a job: one on several cores or over all keys, a blocked client's stand-in, or an
  * EXEC of plain commands that cannot run at once. All its keys are known, so it is closed. */
 #include "modules/row.h"
+#include "shards/execution/batches/batching.h"
 #include "shards/execution/blocking/waiter.h"
 #include "shards/execution/jobs/request_run.h"
 #include "shards/execution/requests/plan.h"
@@ -108,5 +109,5 @@ void gf_scripts_start_command(struct gf_request *request, struct gf_plan *plan)
     job->has_own_log = !spans && (plan->keys_count == 0 || plan->core == request->owner);
     worker->scripts->writers += !job->script.read_only;
     worker->counters.commands_multi += spans;
-    gf_request_start(worker, request);
+    gf_batching_start(worker, request);
 }

@@ -133,5 +133,5 @@ void gf_compound_start(struct gf_conn *conn, const struct gf_command *command,
     gf_list_push_back(&conn->requests, &request->link);
     conn->requests_count++;
     gf_conn_hold(conn);
-    gf_request_start(worker, request);
+    gf_request_arrive(worker, request);
 }

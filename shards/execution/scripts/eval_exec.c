@@ -318,5 +318,5 @@ void gf_scripts_start_exec(struct gf_request *request)
     else
         gf_job_make_plain(worker, job,
                           (struct gf_hold_use){.is_whole = needs.all_keys, .changes = true});
-    gf_request_start(worker, request);
+    gf_request_arrive(worker, request);
 }

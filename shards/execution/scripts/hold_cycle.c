@@ -105,7 +105,7 @@ void gf_hold_waiter_add(struct gf_hold_waiter *waiter, struct gf_hold *hold,
 
     *waiter = (struct gf_hold_waiter){
         .hold = hold,
-        .core = p->outgoing.to,
+        .core = p->message.to,
         .has_keys_there = p->keys_had > 0,
         .wanted = step == GF_STEP_GRAB ? p->hashes + p->keys_had : NULL,
         .wanted_count = p->keys_count - p->keys_had,

@@ -5,7 +5,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/trait.h"
-#include "shards/base/partitions/detached.h"
+#include "shards/execution/batches/batching.h"
 #include "shards/execution/dispatch/handover.h"
 #include "shards/execution/jobs/request_run.h"
 #include "shards/execution/pubsub/monitor.h"
@@ -35,8 +35,6 @@ static bool job_arrive(struct gf_worker *worker, struct gf_request *request)
     else
         gf_job_queue_submit(worker, job);
     job->arriving = false;
-    if (!job->finished)
-        gf_detached_begin(worker, &request->message);
     return job->finished;
 }
 
@@ -231,8 +229,7 @@ static bool may_start(struct gf_conn *conn, const struct gf_eval *script, uint16
         gf_pause_hold(conn);
         return false;
     }
-    return !is_throttled(conn, script) &&
-           (core == worker->core->id || gf_outbox_room_for_request(worker, core));
+    return !is_throttled(conn, script) && gf_batching_has_room(worker, core);
 }
 
 /* Its participants take all its keys, and nothing of its connection runs beside it. */
@@ -281,7 +278,7 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
     if (is_over_nodes)
         job_go_over_nodes(job);
     gf_conn_note_owner(conn, request->owner);
-    gf_request_start(worker, request);
+    gf_batching_start(worker, request);
 }
 
 static bool script_dispatch(struct gf_conn *conn, const struct gf_command *command,

@@ -13,19 +13,19 @@
 #include <stdint.h>
 
 #include "shards/base/partitions/lock.h"
-#include "shards/base/partitions/outbox.h"
+#include "shards/base/partitions/message.h"
 
 struct gf_worker;
 
 /* Embedded in the caller's struct. The home core allocates it, and frees it in or after `done`. It
  * must not touch the task in between. */
 struct gf_partition_task {
-    struct gf_outgoing outgoing; /* first */
-    const uint16_t *partitions;  /* of the core; borrowed */
-    const uint64_t *hashes;      /* of a key in each of them; NULL: of all keys; borrowed */
-    uint32_t partitions_count;   /* 1 or more */
-    bool names;                  /* it waits only as counting keys does (partitions/lock.h) */
-    bool is_first;               /* it passes all claims that wait */
+    struct gf_message message;
+    const uint16_t *partitions; /* of the core; borrowed */
+    const uint64_t *hashes;     /* of a key in each of them; NULL: of all keys; borrowed */
+    uint32_t partitions_count;  /* 1 or more */
+    bool names;                 /* it waits only as counting keys does (partitions/lock.h) */
+    bool is_first;              /* it passes all claims that wait */
     void (*run)(struct gf_worker *worker, struct gf_partition_task *task);
     void (*done)(struct gf_worker *worker, struct gf_partition_task *task);
     struct gf_claim claim; /* the core's */
@@ -35,7 +35,3 @@ struct gf_partition_task {
  */
 void gf_partition_task_start(struct gf_worker *worker, struct gf_partition_task *task,
                              uint16_t core);
-
-/* gf_partition_task_arrive - on the core; gf_partition_task_home - back. */
-void gf_partition_task_arrive(struct gf_worker *worker, struct gf_partition_task *task);
-void gf_partition_task_home(struct gf_worker *worker, struct gf_partition_task *task);

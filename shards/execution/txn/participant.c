@@ -4,8 +4,6 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/multicast.h"
-#include "shards/base/partitions/detached.h"
-#include "shards/base/partitions/message.h"
 #include "shards/execution/txn/participant_parts.h"
 #include "shards/execution/txn/txn.h"
 #include "shards/storage/log/compact.h"
@@ -16,23 +14,16 @@
 /* Once it is home, the transaction may be gone. */
 static void step_end(struct gf_worker *worker, struct gf_participant *p, bool is_done)
 {
-    if (is_done)
+    if (is_done) {
         gf_participant_find_open(worker, p, gf_multicast_has_caught_up(worker->core));
-    if (!is_done)
-        gf_detached_begin(worker, &p->outgoing.message);
-    else if (gf_participant_is_remote(p))
-        gf_detached_return(worker, &p->outgoing.message, GF_MESSAGE_PARTICIPANT);
-    else
-        gf_participant_home(worker, p);
+        gf_message_return(worker, &p->message);
+    }
     worker->txn_hooks->stepped(worker);
 }
 
 static void disk_settled(struct gf_worker *worker, struct gf_settle *settle)
 {
-    struct gf_participant *p = gf_container(settle, struct gf_participant, settle);
-
-    gf_detached_end(worker, &p->outgoing.message);
-    step_end(worker, p, true);
+    step_end(worker, gf_container(settle, struct gf_participant, settle), true);
 }
 
 /* Returns false: it waits. */
@@ -135,7 +126,6 @@ static bool commit(struct gf_worker *worker, struct gf_participant *p)
 void gf_participant_go_on(struct gf_worker *worker, struct gf_participant *p)
 {
     gf_timer_stop(worker->core, &p->timer);
-    gf_detached_end(worker, &p->outgoing.message);
     step_end(worker, p, true);
 }
 
@@ -180,22 +170,25 @@ static bool step_do(struct gf_worker *worker, struct gf_participant *p)
 
 static bool step_begin(struct gf_worker *worker, struct gf_participant *p)
 {
-    GF_ASSERT(p->outgoing.to == worker->core->id);
+    GF_ASSERT(p->message.to == worker->core->id);
+    if (p->is_in_set || gf_participant_is_remote(p))
+        gf_core_hurry(worker->core);
     /* This turn may have begun before the coordinator's. No key may go back in time. */
     if (p->sent_us > worker->core->wall_us)
         worker->core->wall_us = p->sent_us;
     return step_do(worker, p);
 }
 
-void gf_participant_arrive(struct gf_worker *worker, struct gf_participant *p)
+void gf_participant_arrive(struct gf_worker *worker, struct gf_message *message)
 {
+    struct gf_participant *p = gf_container(message, struct gf_participant, message);
+
     step_end(worker, p, step_begin(worker, p));
 }
 
 bool gf_participant_step(struct gf_worker *worker, struct gf_participant *p)
 {
     GF_ASSERT(p->is_in_set);
-    gf_core_hurry(worker->core);
     return step_begin(worker, p);
 }
 

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "shards/base/partitions/lock.h"
-#include "shards/base/partitions/outbox.h"
+#include "shards/base/partitions/message.h"
 #include "shards/storage/log/durable.h"
 #include "shards/storage/log/joint_commit.h"
 
@@ -87,7 +87,7 @@ struct gf_partition_use {
  * All arrays belong to the transaction's owner.
  */
 struct gf_participant {
-    struct gf_outgoing outgoing; /* first */
+    struct gf_message message;
     const struct gf_txn_terms *terms;
     enum gf_txn_step step;
     enum gf_txn_verdict verdict;
@@ -147,7 +147,7 @@ struct gf_txn_hooks {
 
 static inline bool gf_participant_is_remote(const struct gf_participant *participant)
 {
-    return participant->outgoing.to != participant->outgoing.message.home;
+    return participant->message.to != participant->message.home;
 }
 
 static inline bool gf_participant_holds(const struct gf_participant *participant)
@@ -174,6 +174,5 @@ void gf_participant_leave_set(struct gf_worker *worker, struct gf_participant *p
 void gf_participant_placed(struct gf_worker *worker, struct gf_participant *participant,
                            bool is_back);
 
-/* GF_MESSAGE_PARTICIPANT: on its core, and back at the coordinator. */
-void gf_participant_arrive(struct gf_worker *worker, struct gf_participant *participant);
-void gf_participant_home(struct gf_worker *worker, struct gf_participant *participant);
+/* gf_participant_arrive - as a message, on its core. */
+void gf_participant_arrive(struct gf_worker *worker, struct gf_message *message);

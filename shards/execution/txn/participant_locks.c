@@ -70,7 +70,7 @@ static void loan_begin(struct gf_worker *worker, struct gf_participant *p, uint3
     if (from == 0)
         gf_heap_lend(worker->heap);
     worker->txn_hooks->lend(worker, p->partitions + from, p->partitions_count - from,
-                            p->outgoing.message.home);
+                            p->message.home);
 }
 
 /* In a spread cluster, the keys that it has used stay locked until release_stamp. */

@@ -4,26 +4,49 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/multicast.h"
-#include "shards/base/partitions/message.h"
 #include "shards/execution/txn/participant_parts.h"
 #include "shards/execution/txn/txn_parts.h"
 #include "shards/worker.h"
 
+static void round_count_back(struct gf_txn *txn)
+{
+    GF_ASSERT(txn->out_count > 0);
+    if (--txn->out_count == 0)
+        txn->then(txn);
+}
+
+static void participant_home(struct gf_worker *worker, struct gf_message *message)
+{
+    struct gf_participant *p = gf_container(message, struct gf_participant, message);
+
+    if (gf_participant_is_remote(p))
+        gf_core_hurry(worker->core);
+    /* This turn may have begun before the owner's: what has expired there has expired here. */
+    if (p->taken_us > worker->core->wall_us && gf_participant_holds(p))
+        worker->core->wall_us = p->taken_us;
+    if (p->verdict != GF_TXN_GO)
+        p->txn->verdict = p->verdict;
+    p->is_out = false;
+    p->is_in_set = false;
+    round_count_back(p->txn);
+}
+
+static const struct gf_message_kind participant_kind = {
+    .arrive = gf_participant_arrive, .home = participant_home, .may_visit = true};
+
 void gf_txn_enlist(struct gf_txn *txn, struct gf_participant *participant, uint16_t core)
 {
-    participant->outgoing.message =
-        (struct gf_message){.home = txn->worker->core->id, .kind = GF_MESSAGE_PARTICIPANT};
-    participant->outgoing.to = core;
+    participant->message = gf_message_of(txn->worker, &participant_kind, core);
     participant->terms = &txn->terms;
     participant->txn = txn;
 }
 
 struct gf_participant *gf_txn_participant(const struct gf_txn *txn, uint16_t core)
 {
-    if (core < txn->count && txn->participants[core].outgoing.to == core)
+    if (core < txn->count && txn->participants[core].message.to == core)
         return &txn->participants[core];
     for (uint32_t i = 0; i < txn->count; i++) {
-        if (txn->participants[i].outgoing.to == core)
+        if (txn->participants[i].message.to == core)
             return &txn->participants[i];
     }
     return NULL;
@@ -40,7 +63,6 @@ static void participant_leave(struct gf_txn *txn, struct gf_participant *p, bool
     p->next = GF_STEP_NONE;
     p->verdict = GF_TXN_GO;
     p->sent_us = txn->worker->core->wall_us;
-    p->outgoing.message.kind = is_in_set ? GF_MESSAGE_DETACHED : GF_MESSAGE_PARTICIPANT;
     txn->out_count++;
     txn->has_travelled |= gf_participant_is_remote(p);
 }
@@ -48,21 +70,7 @@ static void participant_leave(struct gf_txn *txn, struct gf_participant *p, bool
 static void participant_send(struct gf_txn *txn, struct gf_participant *p)
 {
     participant_leave(txn, p, false);
-    if (!gf_participant_is_remote(p)) {
-        gf_participant_arrive(txn->worker, p);
-        return;
-    }
-    /* TRY may use the ring's reserve: its transaction holds keys out of order meanwhile. */
-    p->outgoing.locks = p->step >= GF_STEP_LOCK && p->step <= GF_STEP_TAKE;
-    p->outgoing.takes = p->step == GF_STEP_TAKE;
-    gf_outbox_post(txn->worker, &p->outgoing);
-}
-
-static void round_count_back(struct gf_txn *txn)
-{
-    GF_ASSERT(txn->out_count > 0);
-    if (--txn->out_count == 0)
-        txn->then(txn);
+    gf_message_send(txn->worker, &p->message);
 }
 
 /* This core's participant is the last, because its step may run other requests. */
@@ -154,7 +162,7 @@ void gf_participant_placed(struct gf_worker *worker, struct gf_participant *p, b
     GF_ASSERT(txn->in_set_count > 0);
     gf_core_hurry(worker->core);
     if (is_back)
-        gf_participant_home(worker, p);
+        participant_home(worker, &p->message);
     if (--txn->in_set_count > 0)
         return;
     txn->set_op.done = round_placed;
@@ -180,18 +188,6 @@ void gf_txn_send_holders(struct gf_txn *txn, enum gf_txn_step step, gf_txn_done 
             txn->participants[i].next = step;
     }
     gf_txn_send(txn, then);
-}
-
-void gf_participant_home(struct gf_worker *worker, struct gf_participant *p)
-{
-    /* This turn may have begun before the owner's: what has expired there has expired here. */
-    if (p->taken_us > worker->core->wall_us && gf_participant_holds(p))
-        worker->core->wall_us = p->taken_us;
-    if (p->verdict != GF_TXN_GO)
-        p->txn->verdict = p->verdict;
-    p->is_out = false;
-    p->is_in_set = false;
-    round_count_back(p->txn);
 }
 
 void gf_txn_round(struct gf_txn *txn, gf_txn_done *done)

@@ -3,12 +3,11 @@
 
 #include "core/alloc.h"
 #include "core/text.h"
-#include "shards/base/partitions/detached.h"
 #include "shards/base/partitions/message.h"
 #include "shards/worker.h"
 
 struct gf_search_part {
-    struct gf_outgoing outgoing; /* first */
+    struct gf_message message;
     struct gf_search_cores *cores;
     struct gf_runner runner;
     struct gf_buf answer;
@@ -36,23 +35,24 @@ static void part_done(struct gf_task *task)
     struct gf_search_part *part = gf_container(task, struct gf_search_part, runner.task);
 
     gf_runner_end(&part->runner);
-    gf_detached_end(task->worker, &part->outgoing.message);
-    gf_detached_return(task->worker, &part->outgoing.message, GF_MESSAGE_SEARCH);
+    gf_message_return(task->worker, &part->message);
 }
 
-void gf_search_part_arrive(struct gf_worker *worker, struct gf_search_part *part)
+static void part_arrive(struct gf_worker *worker, struct gf_message *message)
 {
+    struct gf_search_part *part = gf_container(message, struct gf_search_part, message);
+
     part->runner.task.main = part_main;
     part->runner.task.done = part_done;
     part->runner.why_stop = part_why_stop;
-    gf_detached_begin(worker, &part->outgoing.message);
     gf_runner_start(&part->runner, worker);
 }
 
 /* ---- on the caller's core -------------------------------------------------------------------- */
 
-void gf_search_part_home(struct gf_worker *worker, struct gf_search_part *part)
+static void part_home(struct gf_worker *worker, struct gf_message *message)
 {
+    struct gf_search_part *part = gf_container(message, struct gf_search_part, message);
     struct gf_search_cores *cores = part->cores;
     const char *error = gf_work_error(&part->runner.work);
 
@@ -66,19 +66,17 @@ void gf_search_part_home(struct gf_worker *worker, struct gf_search_part *part)
         gf_task_wake(&cores->caller->task);
 }
 
+static const struct gf_message_kind part_kind = {.arrive = part_arrive, .home = part_home};
+
 static void part_post(struct gf_search_cores *cores, uint16_t core)
 {
     struct gf_worker *worker = cores->caller->task.worker;
     struct gf_search_part *part = &cores->parts[core];
 
     part->cores = cores;
-    part->outgoing = (struct gf_outgoing){
-        .message = {.home = worker->core->id, .kind = GF_MESSAGE_SEARCH},
-        .to = core,
-        .locks = true,
-    };
+    part->message = gf_message_of(worker, &part_kind, core);
     cores->unanswered_count++;
-    gf_outbox_post(worker, &part->outgoing);
+    gf_message_send(worker, &part->message);
 }
 
 bool gf_search_cores_ask(struct gf_search_cores *cores, uint16_t first, uint16_t count)

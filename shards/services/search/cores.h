@@ -32,7 +32,3 @@ struct gf_bytes gf_search_cores_answer(const struct gf_search_cores *cores, uint
 
 /* gf_search_cores_clear - frees the answers. */
 void gf_search_cores_clear(struct gf_search_cores *cores);
-
-/* The handlers of GF_MESSAGE_SEARCH. */
-void gf_search_part_arrive(struct gf_worker *worker, struct gf_search_part *part);
-void gf_search_part_home(struct gf_worker *worker, struct gf_search_part *part);

@@ -4,7 +4,6 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/base/partitions/message.h"
 #include "shards/storage/log/epoch.h"
 #include "shards/worker.h"
 
@@ -69,6 +68,30 @@ static void fanout_here_done(struct gf_op *op, int result)
         fanout_answered(fanout);
 }
 
+static void leg_settled(struct gf_worker *worker, struct gf_settle *settle)
+{
+    gf_message_return(worker, &gf_container(settle, struct gf_fanout_leg, settle)->message);
+}
+
+static void leg_arrive(struct gf_worker *worker, struct gf_message *message)
+{
+    struct gf_fanout_leg *leg = gf_container(message, struct gf_fanout_leg, message);
+
+    leg->fanout->on_core(worker, leg->fanout);
+    if (!fanout_waits(worker, leg->fanout, &leg->settle, leg_settled))
+        gf_message_return(worker, &leg->message);
+}
+
+static void leg_home(struct gf_worker *worker, struct gf_message *message)
+{
+    struct gf_fanout_leg *leg = gf_container(message, struct gf_fanout_leg, message);
+
+    GF_ASSERT(worker == leg->fanout->home);
+    fanout_answered(leg->fanout);
+}
+
+static const struct gf_message_kind leg_kind = {.arrive = leg_arrive, .home = leg_home};
+
 void gf_fanout_start(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     uint16_t count = worker->core->count;
@@ -87,28 +110,7 @@ void gf_fanout_start(struct gf_worker *worker, struct gf_fanout *fanout)
             continue;
         leg++;
         to->fanout = fanout;
-        to->outgoing.message =
-            (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_FANOUT};
-        to->outgoing.to = core;
-        gf_outbox_post(worker, &to->outgoing);
+        to->message = gf_message_of(worker, &leg_kind, core);
+        gf_message_send(worker, &to->message);
     }
-}
-
-static void leg_settled(struct gf_worker *worker, struct gf_settle *settle)
-{
-    gf_mesh_return(worker->core,
-                   &gf_container(settle, struct gf_fanout_leg, settle)->outgoing.message);
-}
-
-void gf_fanout_leg_arrive(struct gf_worker *worker, struct gf_fanout_leg *leg)
-{
-    leg->fanout->on_core(worker, leg->fanout);
-    if (!fanout_waits(worker, leg->fanout, &leg->settle, leg_settled))
-        gf_mesh_return(worker->core, &leg->outgoing.message);
-}
-
-void gf_fanout_leg_home(struct gf_worker *worker, struct gf_fanout_leg *leg)
-{
-    GF_ASSERT(worker == leg->fanout->home);
-    fanout_answered(leg->fanout);
 }

@@ -9,14 +9,14 @@
 
 #include "core/driver.h"
 #include "core/timer.h"
-#include "shards/base/partitions/outbox.h"
+#include "shards/base/partitions/message.h"
 #include "shards/storage/log/durable.h"
 
 struct gf_fanout;
 struct gf_worker;
 
 struct gf_fanout_leg {
-    struct gf_outgoing outgoing; /* first */
+    struct gf_message message;
     struct gf_fanout *fanout;
     struct gf_settle settle; /* of a `settled` fanout */
 };
@@ -41,7 +41,3 @@ struct gf_fanout {
 /* gf_fanout_start - on_core and done are set by the caller; `fanout` stays until done.
  * done never runs inside this call. */
 void gf_fanout_start(struct gf_worker *worker, struct gf_fanout *fanout);
-
-/* gf_fanout_leg_arrive - on another core; gf_fanout_leg_home - back on the calling core. */
-void gf_fanout_leg_arrive(struct gf_worker *worker, struct gf_fanout_leg *leg);
-void gf_fanout_leg_home(struct gf_worker *worker, struct gf_fanout_leg *leg);

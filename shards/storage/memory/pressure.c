@@ -3,7 +3,6 @@
 
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/base/partitions/message.h"
 #include "shards/server.h"
 #include "shards/storage/memory/maxmemory.h"
 #include "shards/worker.h"
@@ -106,6 +105,30 @@ static uint16_t core_to_ask(const struct gf_worker *worker)
     return spiller < server->cores_count ? spiller : fullest;
 }
 
+static void ask_arrive(struct gf_worker *worker, struct gf_message *message)
+{
+    struct gf_pressure *pressure = gf_container(message, struct gf_pressure, message);
+
+    gf_maxmemory_expect(worker, (size_t)pressure->expected);
+    pressure->found_none = worker->settings.maxmemory != 0 && !gf_maxmemory_make_room(worker, 0);
+    pressure->is_stuck = worker->maxmemory.is_stuck;
+    gf_message_return(worker, &pressure->message);
+}
+
+static void ask_home(struct gf_worker *worker, struct gf_message *message)
+{
+    struct gf_pressure *pressure = gf_container(message, struct gf_pressure, message);
+
+    GF_ASSERT(pressure == &worker->pressure);
+    GF_ASSERT(pressure->out);
+    pressure->out = false;
+    pressure->spent = pressure->found_none;
+    if (!pressure->is_stuck)
+        pressure->asked_ns = 0;
+}
+
+static const struct gf_message_kind ask_kind = {.arrive = ask_arrive, .home = ask_home};
+
 bool gf_pressure_ask(struct gf_worker *worker)
 {
     struct gf_pressure *pressure = &worker->pressure;
@@ -124,10 +147,8 @@ bool gf_pressure_ask(struct gf_worker *worker)
         pressure->asked_ns = gf_core_clock_ns(worker->core);
     /* A little less, or two cores that ask each other would keep it from fading. */
     pressure->expected = worker->maxmemory.expected / 4 * 3;
-    pressure->outgoing.message =
-        (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_PRESSURE};
-    pressure->outgoing.to = to;
-    gf_outbox_post(worker, &pressure->outgoing);
+    pressure->message = gf_message_of(worker, &ask_kind, to);
+    gf_message_send(worker, &pressure->message);
     return !pressure->spent;
 }
 
@@ -143,22 +164,4 @@ bool gf_pressure_must_help(const struct gf_worker *worker)
     return keys_of(server, worker->core->id) >= keys - keys / SMALL_PART ||
            atomic_load_explicit(own_size, memory_order_relaxed) >= size - size / SMALL_PART ||
            (asked_ns != 0 && gf_core_clock_ns(worker->core) - asked_ns >= PATIENCE_NS);
-}
-
-void gf_pressure_arrive(struct gf_worker *worker, struct gf_pressure *pressure)
-{
-    gf_maxmemory_expect(worker, (size_t)pressure->expected);
-    pressure->found_none = worker->settings.maxmemory != 0 && !gf_maxmemory_make_room(worker, 0);
-    pressure->is_stuck = worker->maxmemory.is_stuck;
-    gf_mesh_return(worker->core, &pressure->outgoing.message);
-}
-
-void gf_pressure_home(struct gf_worker *worker, struct gf_pressure *pressure)
-{
-    GF_ASSERT(pressure == &worker->pressure);
-    GF_ASSERT(pressure->out);
-    pressure->out = false;
-    pressure->spent = pressure->found_none;
-    if (!pressure->is_stuck)
-        pressure->asked_ns = 0;
 }

@@ -13,19 +13,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "shards/base/partitions/outbox.h"
+#include "shards/base/partitions/message.h"
 
 struct gf_server;
 struct gf_worker;
 
 struct gf_pressure {
-    struct gf_outgoing outgoing; /* first */
-    int64_t expected;            /* bytes of the large requests that the asking core receives */
-    uint64_t asked_ns;           /* since when it asks without getting help, or 0          */
-    bool found_none;             /* the other core's answer; its own while it has this     */
-    bool is_stuck;               /* ... likewise: its keys are locked                      */
-    bool out;                    /* on its way, or at the other core                       */
-    bool spent;                  /* the core asked had nothing to evict, since the last tick */
+    struct gf_message message;
+    int64_t expected;  /* bytes of the large requests that the asking core receives */
+    uint64_t asked_ns; /* since when it asks without getting help, or 0          */
+    bool found_none;   /* the other core's answer; its own while it has this     */
+    bool is_stuck;     /* ... likewise: its keys are locked                      */
+    bool out;          /* on its way, or at the other core                       */
+    bool spent;        /* the core asked had nothing to evict, since the last tick */
 };
 
 /* gf_pressure_has_keys - some core has keys that may be evicted, as far as they have counted. */
@@ -42,10 +42,6 @@ bool gf_pressure_ask(struct gf_worker *worker);
 /* gf_pressure_must_help - when room is urgent, this core evicts beside those that it has asked: it
  * holds nearly as much, or has waited for too long. */
 bool gf_pressure_must_help(const struct gf_worker *worker);
-
-/* gf_pressure_arrive - on the core that was asked; gf_pressure_home - back. */
-void gf_pressure_arrive(struct gf_worker *worker, struct gf_pressure *pressure);
-void gf_pressure_home(struct gf_worker *worker, struct gf_pressure *pressure);
 
 /* gf_pressure_may_spill - some core can move values to disk. */
 bool gf_pressure_may_spill(const struct gf_worker *worker);

@@ -4,16 +4,16 @@
 #include "shards/execution/pubsub/publish_deliver.c"
 #undef gf_publish_leg_arrive
 
-void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg);
+void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_message *message);
 
-void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg)
+void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_message *message)
 {
     static uint32_t arrived;
 
-    if (leg->outgoing.message.home == worker->core->id || ++arrived % 50 != 0) {
-        leg_arrive_honest(worker, leg);
+    if (message->home == worker->core->id || ++arrived % 50 != 0) {
+        leg_arrive_honest(worker, message);
         return;
     }
-    leg->receivers = 0;
-    gf_mesh_return(worker->core, &leg->outgoing.message);
+    gf_container(message, struct gf_publish_leg, message)->receivers = 0;
+    gf_message_return(worker, message);
 }

@@ -4,13 +4,14 @@
 #include "shards/execution/pubsub/publish_deliver.c"
 #undef gf_publish_leg_arrive
 
-void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg);
+void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_message *message);
 
-void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg)
+void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_message *message)
 {
+    struct gf_publish_leg *leg = gf_container(message, struct gf_publish_leg, message);
     struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
 
-    leg_arrive_honest(worker, leg);
+    leg_arrive_honest(worker, message);
     if (deliveries->begun)
         return;
     gf_list_remove(&leg->link);

@@ -13,15 +13,13 @@ TestSuite(multi, .init = pair_start, .fini = pair_end, .timeout = 60);
 #define CROWD 5 /* clients: with GETS_EACH, more than the credits of a pair of cores */
 #define GETS_EACH 1000
 
-/* Requests that wait behind a lock keep their places in the ring; the message that gives the lock
- * back needs one, too. */
 Test(multi_crowd, gives_locks_back_when_everybody_else_waits_for_them, .timeout = 60)
 {
     struct node_client writer;
     struct node_client crowd[CROWD];
     char keys[3][16];
 
-    _Static_assert(CROWD * GETS_EACH > GF_MESH_CREDITS, "the crowd fills the ring");
+    _Static_assert(CROWD * GETS_EACH > GF_MESH_PLACES, "the crowd fills the ring");
     node_start(&node, 3, NULL);
     for (uint16_t core = 0; core < 3; core++)
         node_key(&node, core, 0, keys[core]);

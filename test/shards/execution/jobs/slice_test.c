@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "modules/registry.h"
-#include "shards/base/partitions/outbox.h"
 #include "shards/base/stats/stats.h"
 #include "support/node_fixture.h"
 #include "support/random.h"
@@ -565,9 +564,8 @@ Test(slice_spread, who_waits_for_its_keys_holds_keys_only, .timeout = 60)
     teardown();
 }
 
-#define CROWD (2 * GF_OUTBOX_RESERVE)
+#define CROWD 128
 
-/* Whoever waits for its keys keeps a place in the ring: not those that it needs itself. */
 Test(slice_spread, goes_on_however_many_wait_for_its_keys, .timeout = 60)
 {
     static struct node_client crowd[CROWD];
@@ -583,7 +581,7 @@ Test(slice_spread, goes_on_however_many_wait_for_its_keys, .timeout = 60)
     cr_assert(is_held(far));
     for (uint32_t i = 0; i < GF_COUNT(getters); i++) {
         node_client_open(&getters[i], &node, 0);
-        node_client_send_gets(&getters[i], far, GF_MESH_CREDITS / GF_COUNT(getters));
+        node_client_send_gets(&getters[i], far, GF_MESH_PLACES / GF_COUNT(getters));
     }
     for (uint32_t i = 0; i < CROWD; i++) {
         char own[16];
@@ -602,7 +600,6 @@ Test(slice_spread, goes_on_however_many_wait_for_its_keys, .timeout = 60)
     teardown();
 }
 
-/* ... and leaves the places to those who want other keys. */
 Test(slice_spread, who_waits_for_its_keys_keeps_nobody_from_others, .timeout = 60)
 {
     static const char wrong[] =
@@ -622,17 +619,17 @@ Test(slice_spread, who_waits_for_its_keys_keeps_nobody_from_others, .timeout = 6
     for (uint32_t i = 0; i < GF_COUNT(getters); i++) {
         node_client_open(&getters[i], &node, 0);
         node_client_open(&askers[i], &node, 0);
-        node_client_send_gets(&getters[i], far, GF_MESH_CREDITS / GF_COUNT(getters));
+        node_client_send_gets(&getters[i], far, GF_MESH_PLACES / GF_COUNT(getters));
         node_client_format(&askers[i], "EXISTS %s %s\r\n", own[0], far);
     }
     node_turn_all(&node, 20);
-    cr_assert_gt(gf_mesh_credits(node_worker(&node, 0)->core, 1), GF_MESH_CREDITS - 64);
+    cr_assert(gf_mesh_is_flushed(node_worker(&node, 0)->core));
     node_client_format(&other, "GET %s\r\nMSET %s 1 %s 2\r\n", others[0], own[1], others[1]);
     node_client_expect(&other, "$-1\r\n+OK\r\n");
     cr_assert(is_held(far));
     node_client_expect(&client, ":1\r\n");
     for (uint32_t i = 0; i < GF_COUNT(getters); i++) {
-        node_client_expect_times(&getters[i], wrong, GF_MESH_CREDITS / GF_COUNT(getters));
+        node_client_expect_times(&getters[i], wrong, GF_MESH_PLACES / GF_COUNT(getters));
         node_client_expect(&askers[i], ":1\r\n");
         node_client_close(&getters[i]);
         node_client_close(&askers[i]);

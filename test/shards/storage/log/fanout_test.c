@@ -2,7 +2,6 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "shards/base/partitions/outbox.h"
 #include "shards/storage/log/fanout.h"
 #include "support/node_fixture.h"
 
@@ -65,7 +64,7 @@ Test(fanout, runs_once_on_every_core_and_then_ends_at_home)
 /* More calls than a ring has places. */
 Test(fanout, waits_for_room)
 {
-    enum { COUNT = GF_MESH_CREDITS + 500 };
+    enum { COUNT = GF_MESH_PLACES + 500 };
     struct counted *many = calloc(COUNT, sizeof(*many));
     struct gf_worker *worker = node_enter(&node, 0);
 
@@ -73,20 +72,19 @@ Test(fanout, waits_for_room)
         many[i].fanout = (struct gf_fanout){.on_core = count_core, .done = count_done};
         gf_fanout_start(worker, &many[i].fanout);
     }
-    cr_assert_not(gf_list_empty(&worker->outbox));
-    cr_assert_eq(gf_mesh_credits(worker->core, 1), 0);
+    node_turn(&node, 0);
+    cr_assert_not(gf_mesh_is_flushed(worker->core));
     node_turn_all(&node, 10);
-    cr_assert(gf_list_empty(&worker->outbox));
+    cr_assert(gf_mesh_is_flushed(worker->core));
     for (uint32_t i = 0; i < COUNT; i++)
         cr_assert_eq(many[i].done, 1);
-    cr_assert_eq(gf_mesh_credits(node_enter(&node, 0)->core, 1), GF_MESH_CREDITS);
     free(many);
 }
 
 /* One core takes nothing: what is for the other goes out all the same. */
 Test(fanout, a_full_core_does_not_hold_up_another)
 {
-    enum { COUNT = GF_MESH_CREDITS + 10 };
+    enum { COUNT = GF_MESH_PLACES + 10 };
     struct counted *many = calloc(COUNT, sizeof(*many));
     struct gf_worker *worker = node_enter(&node, 0);
 
@@ -102,26 +100,5 @@ Test(fanout, a_full_core_does_not_hold_up_another)
     cr_assert_eq(many[COUNT - 1].ran[1], 0);
     node_turn_all(&node, 10);
     cr_assert_eq(many[COUNT - 1].done, 1);
-    free(many);
-}
-
-Test(fanout, room_is_shared_out)
-{
-    struct gf_worker *worker = node_enter(&node, 0);
-    uint32_t count = GF_MESH_CREDITS - 2 * GF_OUTBOX_RESERVE;
-    struct counted *many = calloc(count, sizeof(*many));
-    struct counted more = {.fanout = {.on_core = count_core, .done = count_done}};
-
-    cr_assert(gf_outbox_room_for_request(worker, 1));
-    for (uint32_t i = 0; i < count; i++) {
-        many[i].fanout = (struct gf_fanout){.on_core = count_core, .done = count_done};
-        gf_fanout_start(worker, &many[i].fanout);
-    }
-    cr_assert_not(gf_outbox_room_for_request(worker, 1));
-    gf_fanout_start(worker, &more.fanout);
-    cr_assert(gf_list_empty(&worker->outbox), "a fanout may use the reserve");
-    node_turn_all(&node, 5);
-    cr_assert_eq(more.done, 1);
-    cr_assert(gf_outbox_room_for_request(node_enter(&node, 0), 1));
     free(many);
 }

@@ -1,15 +1,14 @@
 /* SCAN from core to core: collecting what the stops found. See scan_relay.h. */
-#include "shards/execution/jobs/scan_relay.h"
+#include "shards/execution/batches/scan_relay.h"
 
 #include <stdio.h>
 
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/base/partitions/outbox.h"
 #include "shards/base/placement/directory.h"
+#include "shards/execution/batches/batching.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/jobs/request_run.h"
 #include "shards/execution/requests/request.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -68,7 +67,6 @@ static uint16_t next_partition(const struct gf_worker *worker, const struct gf_s
 static bool may_go_on(struct gf_worker *worker, const struct gf_request *request)
 {
     const struct gf_scan_relay *relay = request->relay;
-    uint16_t owner;
 
     if (!relay->scan.more || !request->conn || request->discard ||
         gf_chain_is_cut(&request->reply) ||
@@ -76,25 +74,14 @@ static bool may_go_on(struct gf_worker *worker, const struct gf_request *request
         return false;
     if (!request->caller.one_core && worker->homes[next_partition(worker, relay)] == GF_NOT_HERE)
         return false;
-    owner = worker->server->router.owners[next_partition(worker, relay)];
-    return owner == worker->core->id || gf_outbox_room_for_request(worker, owner);
-}
-
-/* The next stop, where the cursor points. */
-static void relay_next_done(struct gf_op *op, int result)
-{
-    struct gf_scan_relay *relay = gf_container(op, struct gf_scan_relay, next);
-
-    (void)result; /* always GF_OK */
-    gf_request_start(gf_worker_of(gf_core_here()), relay->request);
+    return gf_batching_has_room(worker,
+                                worker->server->router.owners[next_partition(worker, relay)]);
 }
 
 void gf_scan_relay_begin(struct gf_conn *conn, struct gf_request *request)
 {
     GF_ASSERT(!request->relay);
     request->relay = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*request->relay));
-    request->relay->request = request;
-    request->relay->next.done = relay_next_done;
     gf_conn_hold(conn);
 }
 
@@ -120,9 +107,6 @@ bool gf_scan_relay_goes_on(struct gf_worker *worker, struct gf_request *request)
     request->partitions_count = 1;
     request->owner = worker->server->router.owners[request->partition];
     request->state = GF_REQUEST_QUEUED;
-    if (request->owner == worker->core->id)
-        gf_core_defer(worker->core, GF_PHASE_WORK, &relay->next);
-    else
-        gf_request_start(worker, request);
+    gf_batching_carry(worker, request);
     return true;
 }
