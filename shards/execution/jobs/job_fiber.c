@@ -158,6 +158,7 @@ void gf_slicing_init(struct gf_worker *worker)
 {
     gf_fibers_init(&worker->slicing.stacks);
     gf_list_init(&worker->slicing.waiting);
+    gf_list_init(&worker->slicing.readers_queue);
     worker->slicing.op.done = long_turn_done;
     worker->events.store.may_store = gf_draft_send;
     gf_events_answer_stores(&worker->events);
@@ -166,5 +167,6 @@ void gf_slicing_init(struct gf_worker *worker)
 void gf_slicing_deinit(struct gf_worker *worker)
 {
     GF_ASSERT(gf_list_empty(&worker->slicing.waiting));
+    GF_ASSERT(worker->slicing.readers_count == 0);
     gf_fibers_deinit(&worker->slicing.stacks);
 }

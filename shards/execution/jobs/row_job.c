@@ -16,23 +16,52 @@ struct row_job {
     struct gf_slice slice;
     struct gf_request *request;
     struct gf_claim claim; /* until its partitions are here */
-    bool *has_ended;       /* during gf_row_job_start; otherwise NULL */
+    bool is_starting; /* gf_row_job_start has not returned, nor has its fiber */
+    bool is_cold;
+    bool has_queued; /* behind other readers */
     struct gf_page_in in;
     struct gf_reply reply;
     struct gf_run run;
 };
 
-/* While it has paused, another job may have taken the partitions for a slice of its own. */
-static bool partitions_await(struct row_job *job, void (*granted)(struct gf_claim *claim))
+static struct row_job *job_of(struct gf_slice *slice)
 {
+    return gf_container(slice, struct row_job, slice);
+}
+
+/* ---- pauses ---------------------------------------------------------------------------------- */
+
+static void partitions_granted(struct gf_claim *claim)
+{
+    gf_slice_go_on(&gf_container(claim, struct row_job, claim)->slice);
+}
+
+/* While it has paused, another job may have taken the partitions for a slice of its own. */
+static void partitions_claim(struct gf_slice *slice)
+{
+    struct row_job *job = job_of(slice);
     const struct gf_request *request = job->request;
 
     job->claim = (struct gf_claim){.partitions = request->partitions,
                                    .count = request->partitions_count,
                                    .takes = true,
-                                   .granted = granted};
-    return (!request->claim.hashes && !request->claim.reads) ||
-           gf_locks_claim(&job->slice.worker->locks, &job->claim);
+                                   .granted = partitions_granted};
+    if (request->claim.hashes || request->claim.reads)
+        slice->pending += !gf_locks_claim(&slice->worker->locks, &job->claim);
+}
+
+static void readers_let_in(struct gf_slice *slice)
+{
+    gf_request_let_others_read(slice->worker, job_of(slice)->request);
+}
+
+static void slice_yield(struct gf_slice *slice, uint64_t rest_ns)
+{
+    gf_slice_set_long(slice, true);
+    if (!job_of(slice)->request->claim.hashes)
+        gf_slice_await(slice, readers_let_in);
+    gf_slice_sleep(slice, rest_ns);
+    gf_slice_await(slice, partitions_claim);
 }
 
 /* ---- values from disk ------------------------------------------------------------------------ */
@@ -60,159 +89,170 @@ bool gf_request_is_cold(struct gf_worker *worker, const struct gf_request *reque
     return gf_page_in_trim(&in, 0);
 }
 
-/* Returns false if the values cannot fit: then the request is DONE with an error. */
-static bool cold_find(struct gf_request *request, struct gf_page_in *in)
+/* Returns true, as gf_request_run. */
+static bool job_refuse(struct row_job *job)
 {
-    uint32_t others_count = request->row.others_count;
+    struct gf_worker *worker = job->slice.worker;
 
-    /* The other rows of a write have run. Those of a read are taken to need as much as this one. */
-    in->must_run |= request->row.is_in_exec && gf_request_writes(request);
-    keys_add(request, in);
-    if ((others_count > 0 && gf_request_writes(request)) ||
-        gf_page_in_fits(in, in->size * others_count))
-        return true;
-    (void)gf_page_in_trim(in, 0);
-    if (request->waiter)
-        in->worker->waiting.stand_in->refuse(in->worker, request, GF_MSG_OOM);
+    (void)gf_page_in_trim(&job->in, 0);
+    if (job->request->waiter)
+        worker->waiting.stand_in->refuse(worker, job->request, GF_MSG_OOM);
     else
-        gf_request_refuse(in->worker, request, GF_MSG_OOM);
-    return false;
-}
-
-/* Returns as gf_request_run. */
-static bool values_step(struct row_job *job)
-{
-    struct gf_worker *worker = job->slice.worker;
-    struct gf_request *request = job->request;
-
-    if (!gf_page_in_step(&job->in))
-        return false;
-    gf_free(GF_MEMORY_BUFFERS, job);
-    return gf_request_run(worker, request);
-}
-
-static void values_granted(struct gf_claim *claim)
-{
-    struct row_job *job = gf_container(claim, struct row_job, claim);
-    struct gf_worker *worker = job->slice.worker;
-    struct gf_request *request = job->request;
-
-    if (values_step(job))
-        gf_request_ran(worker, request);
-}
-
-static void values_fetched(struct gf_fetch *fetch)
-{
-    struct row_job *job = gf_container(fetch, struct row_job, in.fetch);
-    struct gf_worker *worker = job->slice.worker;
-
-    gf_timing_begin(worker, &(struct gf_timing_span){0});
-    if (partitions_await(job, values_granted))
-        values_granted(&job->claim);
-    (void)gf_timing_batch(worker);
-}
-
-static bool values_start(struct row_job *job)
-{
-    job->in = (struct gf_page_in){.worker = job->slice.worker, .fetch.done = values_fetched};
-    if (cold_find(job->request, &job->in))
-        return values_step(job);
+        gf_request_refuse(worker, job->request, GF_MSG_OOM);
     gf_free(GF_MEMORY_BUFFERS, job);
     return true;
 }
 
-/* ---- slices ---------------------------------------------------------------------------------- */
-
-static struct row_job *job_of(struct gf_slice *slice)
+static void values_fetched(struct gf_fetch *fetch)
 {
-    return gf_container(slice, struct row_job, slice);
+    gf_slice_wake(&gf_container(fetch, struct row_job, in.fetch)->slice);
 }
 
-static void readers_let_in(struct gf_slice *slice)
+/* Returns whether they fit. */
+static bool values_find(struct row_job *job)
 {
-    gf_request_let_others_read(slice->worker, job_of(slice)->request);
+    const struct gf_request *request = job->request;
+    uint32_t others_count = request->row.others_count;
+    struct gf_page_in *in = &job->in;
+
+    /* The other rows of a write have run. Those of a read are taken to need as much as this one. */
+    *in = (struct gf_page_in){.worker = job->slice.worker,
+                              .must_run = request->row.is_in_exec && gf_request_writes(request),
+                              .fetch.done = values_fetched};
+    keys_add(request, in);
+    return (others_count > 0 && gf_request_writes(request)) ||
+           gf_page_in_fits(in, in->size * others_count);
 }
 
-static void slice_granted(struct gf_claim *claim)
+static void values_await(struct row_job *job)
 {
-    gf_slice_go_on(&gf_container(claim, struct row_job, claim)->slice);
+    if (job->has_queued) {
+        gf_slice_sleep(&job->slice, 0); /* the job before it is still ending */
+        gf_slice_await(&job->slice, partitions_claim);
+    }
+    while (!gf_page_in_step(&job->in)) {
+        while (gf_page_in_is_waiting(&job->in))
+            gf_slice_sleep(&job->slice, GF_SLICE_UNTIL_WOKEN);
+        gf_slice_await(&job->slice, partitions_claim);
+    }
 }
 
-static void slice_claim(struct gf_slice *slice)
+/* ---- the job --------------------------------------------------------------------------------- */
+
+/* A stand-in with values from disk has yet to learn whether its client still waits. */
+static bool only_pages_in(const struct row_job *job)
 {
-    slice->pending += !partitions_await(job_of(slice), slice_granted);
+    return job->is_cold && job->request->waiter;
 }
 
-static void slice_yield(struct gf_slice *slice, uint64_t rest_ns)
+/* slice      NULL: in one go */
+static void command_run(struct row_job *job, struct gf_slice *slice)
 {
-    gf_slice_set_long(slice, true);
-    if (!job_of(slice)->request->claim.hashes)
-        gf_slice_await(slice, readers_let_in);
-    gf_slice_sleep(slice, rest_ns);
-    gf_slice_await(slice, slice_claim);
+    struct gf_worker *worker = job->slice.worker;
+    struct gf_request *request = job->request;
+
+    gf_request_make_run(worker, request, &job->reply, &job->run);
+    job->run.slice = slice;
+    job->run.wait = worker->waiting.stand_in->wait_in_slices(request);
+    job->run.postponed = !job->is_cold && gf_command_may_postpone(request->command);
+    job->slice.now_ms = job->run.now_ms ? job->run.now_ms : gf_core_now_ms(worker->core);
+    gf_heap_pin(worker->heap);
+    gf_run_command(worker, &job->run);
+    gf_heap_unpin(worker->heap);
+    request->duration_ns += job->run.duration_ns;
+    gf_request_wait_for(request, job->run.position);
 }
 
-static void slices_main(void *context)
+static void job_main(void *context)
 {
     struct row_job *job = context;
 
-    gf_run_command(job->slice.worker, &job->run);
+    if (job->is_cold)
+        values_await(job);
+    if (!only_pages_in(job))
+        command_run(job, &job->slice);
 }
 
-static void slices_ended(struct gf_slice *slice)
+/* A reader has ended, and the next one gets its stack. */
+static void readers_advance(struct gf_slicing *slicing)
+{
+    struct gf_link *link = gf_list_pop_front(&slicing->readers_queue);
+    bool has_started;
+
+    if (!link) {
+        slicing->readers_count--;
+        return;
+    }
+    has_started = gf_slice_start(gf_container(link, struct gf_slice, link), job_main,
+                                 gf_container(link, struct row_job, slice.link));
+    GF_ASSERT(has_started);
+}
+
+/* Returns as gf_request_run. */
+static bool job_end(struct row_job *job)
+{
+    struct gf_worker *worker = job->slice.worker;
+    struct gf_request *request = job->request;
+    bool has_run = !only_pages_in(job);
+
+    gf_slice_set_long(&job->slice, false);
+    if (job->run.wait)
+        worker->waiting.stand_in->ran_in_slices(worker, request);
+    gf_embargo_logged(worker, &job->slice);
+    gf_free(GF_MEMORY_BUFFERS, job);
+    if (has_run)
+        request->state = GF_REQUEST_DONE;
+    return has_run || gf_request_run(worker, request);
+}
+
+static void job_ended(struct gf_slice *slice)
 {
     struct row_job *job = job_of(slice);
     struct gf_worker *worker = slice->worker;
     struct gf_request *request = job->request;
-    bool *has_ended = job->has_ended;
 
-    gf_slice_set_long(slice, false);
-    request->duration_ns += job->run.duration_ns;
-    gf_request_wait_for(request, job->run.position);
-    if (job->run.wait)
-        worker->waiting.stand_in->ran_in_slices(worker, request);
-    request->state = GF_REQUEST_DONE;
-    gf_embargo_logged(worker, slice);
-    gf_heap_unpin(worker->heap);
-    gf_free(GF_MEMORY_BUFFERS, job);
-    if (has_ended)
-        *has_ended = true;
-    else
+    if (job->is_cold)
+        readers_advance(&worker->slicing);
+    if (job->is_starting)
+        job->is_starting = false;
+    else if (job_end(job))
         gf_request_ran(worker, request);
 }
 
-static bool slices_start(struct row_job *job)
+/* Without memory for a stack, a command runs in one go and blocks for its values. */
+static bool job_run_without_fiber(struct row_job *job)
 {
-    struct gf_slice *slice = &job->slice;
-    struct gf_worker *worker = slice->worker;
-    bool has_ended = false;
-
-    gf_request_make_run(worker, job->request, &job->reply, &job->run);
-    job->run.slice = slice;
-    job->run.wait = worker->waiting.stand_in->wait_in_slices(job->request);
-    job->run.postponed = gf_command_may_postpone(job->request->command);
-    job->has_ended = &has_ended;
-    slice->stacks = &worker->slicing.stacks;
-    slice->yield = slice_yield;
-    slice->ended = slices_ended;
-    slice->now_ms = job->run.now_ms ? job->run.now_ms : gf_core_now_ms(worker->core);
-    gf_heap_pin(worker->heap);
-    if (!gf_slice_start(slice, slices_main, job)) {
-        job->run.slice = NULL; /* in one go */
-        slices_main(job);
-        slices_ended(slice);
-    }
-    if (!has_ended)
-        job->has_ended = NULL;
-    return has_ended;
+    if (job->is_cold)
+        (void)gf_page_in_trim(&job->in, 0);
+    command_run(job, NULL);
+    return job_end(job);
 }
 
 bool gf_row_job_start(struct gf_worker *worker, struct gf_request *request, bool is_cold)
 {
     struct row_job *job = gf_alloc_zero(GF_MEMORY_BUFFERS, sizeof(*job));
+    struct gf_slicing *slicing = &worker->slicing;
 
     GF_ASSERT(request->holds);
-    job->slice.worker = worker;
+    job->slice = (struct gf_slice){
+        .worker = worker, .stacks = &slicing->stacks, .yield = slice_yield, .ended = job_ended};
     job->request = request;
-    return is_cold ? values_start(job) : slices_start(job);
+    job->is_cold = is_cold;
+    if (is_cold && !values_find(job))
+        return job_refuse(job);
+    if (is_cold && slicing->readers_count == GF_ROW_READERS_MAX) {
+        job->has_queued = true;
+        gf_list_push_back(&slicing->readers_queue, &job->slice.link);
+        return false;
+    }
+    job->is_starting = true;
+    slicing->readers_count += is_cold;
+    if (!gf_slice_start(&job->slice, job_main, job)) {
+        slicing->readers_count -= is_cold;
+        return only_pages_in(job) ? job_refuse(job) : job_run_without_fiber(job);
+    }
+    if (!job->is_starting)
+        return job_end(job);
+    job->is_starting = false;
+    return false;
 }

@@ -1,13 +1,14 @@
 /* A row that cannot finish at once goes on as a job of its core. Its request holds the keys, so
  * later rows on those keep their order behind it, and all others go on.
  *
- *     its values are read from disk --> it runs; on a fiber if it is long
- *
- * Thousands of reads may be under way, so a job has no stack while it waits for its values.
+ * On its fiber, it waits for its values from disk, and then runs; in slices if it is long. Thousands
+ * of rows may need the disk at once. Beyond GF_ROW_READERS_MAX, they queue before they begin.
  */
 #pragma once
 
 #include <stdbool.h>
+
+#define GF_ROW_READERS_MAX 128u /* of one core; its file takes no more reads at once */
 
 struct gf_request;
 struct gf_worker;

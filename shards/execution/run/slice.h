@@ -65,7 +65,7 @@ struct gf_slice {
     uint32_t pending; /* the fiber goes on after so many calls of gf_slice_go_on, or of `turn` */
     struct gf_op turn;
     struct gf_timer timer;
-    struct gf_link link; /* gf_slicing.waiting */
+    struct gf_link link; /* in a list of gf_slicing */
     bool in_session;     /* it waits for a session command, which counts as running */
     bool is_waiting;     /* for gf_slice_wake ... */
     bool is_woken;       /* ... which has come before */
@@ -77,6 +77,8 @@ struct gf_slicing {
     struct gf_fibers stacks;       /* of rows; scripts need larger ones */
     struct gf_list waiting;        /* gf_slice.link of long jobs, whose turn is next first */
     uint32_t resting_count;        /* that join them when a timer fires */
+    struct gf_list readers_queue; /* gf_slice.link of rows that need the disk ... */
+    uint32_t readers_count; /* ... and wait for one of these to end (row_job.h) */
     struct gf_slice *running;      /* on the fiber that is entered; or NULL          */
     struct gf_untouched untouched; /* of the command that runs, on a fiber or not */
     struct gf_op op;               /* deferred while anybody waits                   */
