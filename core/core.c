@@ -193,7 +193,7 @@ static uint32_t core_completions(struct gf_core *core, bool may_wait)
     driver->awake = core_awake;
     driver->awake_context = core;
     driver->coalesce_ns = core_coalesce(core, before_ns - last_ns);
-    if (timeout_ns > 0 && core->has_visits) {
+    if (timeout_ns > 0 && core->visit_count_max > 0) {
         core->sleeps_until_ns = gf_timers_deadline(core->timers);
         gf_visits_open(core);
     }

@@ -51,8 +51,7 @@ struct gf_core {
     struct gf_visits *visits;         /* owned */
     struct gf_multicasts *multicasts; /* owned */
     const struct gf_multicast_hooks *multicast_hooks; /* NULL: no core posts any */
-    bool has_visits;                                  /* it is open while it sleeps (visit.h) */
-    uint32_t visit_count_max;      /* more messages than these are worth the peer's own thread */
+    uint32_t visit_count_max;      /* more messages are worth the peer's own thread; 0: no visits */
     _Atomic uint64_t visits_count; /* that this core has had, or was awake for */
     uint64_t sleeps_until_ns;      /* while it is open to visits */
     uint64_t now_ns;               /* monotonic, read once per turn */

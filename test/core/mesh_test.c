@@ -336,8 +336,7 @@ static void party_run(driver_create *create)
         party.peers[i] = &party.cores[i];
         cr_assert_eq(gf_core_init(&party.cores[i], i, PARTY_CORES, party.peers), GF_OK);
         party.cores[i].receive = party_received;
-        party.cores[i].has_visits = party_visits;
-        party.cores[i].visit_count_max = UINT32_MAX;
+        party.cores[i].visit_count_max = party_visits ? UINT32_MAX : 0;
         party.threads[i] = (struct gf_thread){.core = &party.cores[i], .start = party_start};
     }
     cr_assert_eq(gf_threads_start(party.threads, PARTY_CORES), GF_OK);

@@ -600,6 +600,16 @@ static void driver_wait(struct sim_driver *driver, uint64_t timeout_ns)
         sim_task_wait(driver->task, timeout_ns == UINT64_MAX ? UINT64_MAX : now_ns + timeout_ns);
 }
 
+/* Simulated cores sleep nearly always, so visits would hide much of what they do at once. Unless
+ * they are gathered, only one seed in four has any. */
+static void visits_limit(const struct sim_driver *driver)
+{
+    uint64_t kind = driver->world->seed % 8;
+
+    if (driver->core && driver->core->visit_count_max != UINT32_MAX && kind != 3 && kind != 6)
+        driver->core->visit_count_max = 0;
+}
+
 static uint32_t sim_driver_run(struct gf_driver *base, uint64_t timeout_ns)
 {
     struct sim_driver *driver = sim_driver_of(base);
@@ -607,6 +617,7 @@ static uint32_t sim_driver_run(struct gf_driver *base, uint64_t timeout_ns)
     uint32_t delivered;
 
     SIM_CHECK(driver->world, !driver->running);
+    visits_limit(driver);
     driver->running = true;
     driver_wait(driver, timeout_ns);
     driver->running = false;

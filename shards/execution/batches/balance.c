@@ -20,7 +20,10 @@
 #define REST_TICKS 20u      /* after a failed trial, doubled ... */
 #define DOUBLINGS_MAX 4u    /* ... up to so many times */
 #define ROUND_TICKS 20u     /* then connections come back that had followed one key */
-#define SPREAD_VISIT_MAX 16 /* messages; more are worth running in parallel */
+
+/* Keys or messages. They take about as long as to wake a thread and to be woken by it. A full set
+ * has more for each core, so it runs in parallel. */
+#define SPREAD_VISIT_MAX 96
 
 /* ---- the policy ------------------------------------------------------------------------------ */
 
@@ -208,15 +211,17 @@ uint16_t gf_balance_core_of(const struct gf_conn *conn)
                                              : core->id;
 }
 
-/* In a cluster, every core has peers to talk to, and a write needs its thread for that. */
+/* In a cluster, every core has peers to talk to, so they cannot gather. */
 void gf_balance_init(struct gf_worker *worker)
 {
     const struct gf_settings *settings = &worker->settings;
 
-    if (!settings->gather_load || worker->core->count == 1 || worker->layout.has_peers)
+    if (worker->core->count == 1)
+        return;
+    worker->core->visit_count_max = SPREAD_VISIT_MAX;
+    if (!settings->gather_load || worker->layout.has_peers)
         return;
     worker->balance.round = 1;
     worker->balance.tick_ns = gf_core_clock_ns(worker->core);
-    worker->core->has_visits = true;
     worker->core->visit_count_max = UINT32_MAX;
 }

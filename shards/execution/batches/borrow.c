@@ -72,7 +72,7 @@ static bool may_borrow(const struct gf_conn *conn, const struct gf_plan *plan, u
 {
     const struct gf_worker *worker = conn->worker;
 
-    if (!worker->core->has_visits || plan->keys_count == 0 || plan->keys_count > KEYS_MAX ||
+    if (worker->balance.round == 0 || plan->keys_count == 0 || plan->keys_count > KEYS_MAX ||
         plan->cores_count > GF_BORROW_CORES_MAX || (flags & (GF_POSTPONES | GF_BLOCKING)))
         return false;
     if (conn->jobs_count > 0 || conn->session.no_touch || worker->durable.sync)
