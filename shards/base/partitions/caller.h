@@ -12,13 +12,14 @@ struct gf_caller {
     uint64_t client; /* CLIENT ID */
     uint32_t db;
     uint16_t core;       /* of its connection */
-    uint8_t resp;        /* 2 or 3 */
+    unsigned resp : 2;   /* 2 or 3 */
     unsigned budget : 3; /* enum gf_reply_limit, of its replies */
     bool no_touch : 1;   /* CLIENT NO-TOUCH: the access times and counts of keys stay */
     bool imports : 1;    /* CLIENT IMPORT-SOURCE */
     bool hasty : 1;      /* CLIENT DURABILITY: its answers do not wait for the log */
     bool tracks : 1;     /* it caches what it reads */
     bool one_core : 1;   /* its reads of all keys see only those of `core` */
+    bool is_followed : 1; /* later commands of its pipeline may take effect before this one ends */
 };
 
 _Static_assert(sizeof(struct gf_caller) == 16, "each command in a batch has one");

@@ -64,7 +64,7 @@ static enum gf_admission_verdict wait_unless(const struct request *r, bool is_ov
 
     if (!is_overdue && !gf_spread_is_down(worker))
         return gf_spread_hold(r->conn);
-    gf_answer_error(r->conn, GF_MSG_CLUSTER_DOWN);
+    gf_answer_error(r->conn, GF_MSG_CLUSTER_DOWN, NULL);
     gf_worker_stats_of(worker, r->command)->rejected++;
     return answered(r);
 }

@@ -168,6 +168,8 @@ enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahea
     const struct gf_conn_order *order = &conn->order;
     const struct gf_command *command;
 
+    if (order->has_lone)
+        return wait_for_all(conn);
     if (order->waves && !gf_waves_are_first(conn))
         return GF_ORDER_GO;
     if (order->waves) {
@@ -232,6 +234,12 @@ static void marker_add(struct gf_conn *conn)
     gf_request_run_here(conn->worker, request);
 }
 
+void gf_order_expect(struct gf_conn *conn, bool has_more)
+{
+    conn->order.is_followed =
+        (has_more || conn->requests_count > 0) && !conn->worker->layout.splits_keys;
+}
+
 void gf_order_look_back(struct gf_conn *conn, const struct gf_ahead *ahead, bool runs_at_once)
 {
     const struct gf_worker *worker = conn->worker;
@@ -292,6 +300,8 @@ void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
     const struct gf_command *command = conn->session.last_command;
 
+    conn->order.has_lone = !conn->order.is_followed && !conn->worker->layout.splits_keys && command &&
+        (command->flags & GF_SLICED) && (command->flags & GF_WRITE);
     if (!gf_batching_is_filling(conn->worker) && is_awaited(conn, command)) {
         bool is_script = command && (command->traits & GF_RUNS_SCRIPT);
 

@@ -1,6 +1,9 @@
 /* What a command of a pipeline waits for: see `pipeline-order`.
  *
- * On one node, commands take effect in order by themselves (batching.h). That leaves two things.
+ * On one node, commands take effect in order by themselves (batching.h). That leaves three things.
+ *
+ * KEYS and the like pass a long write, which then takes effect later than its place. So they wait
+ * for one that is *followed* by more commands. After a *lone* one, what its client sends waits.
  *
  * A crash must not keep a *push* (GF_HANDS_OVER, or a script) without the earlier writes. Rows get
  * that from the epoch of their set. Otherwise the push waits until those are answered. That would
@@ -36,6 +39,10 @@ enum gf_order_verdict {
  */
 enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahead,
                                      const char *data);
+
+/* gf_order_expect - before the commands that were parsed together. has_more: there are several, or
+ * more bytes have come. */
+void gf_order_expect(struct gf_conn *conn, bool has_more);
 
 /* gf_order_look_back - before a command, if conn->order.position is set, or with `strict`. Earlier
  * writes that ran at once may still have their commit or their events under way. */

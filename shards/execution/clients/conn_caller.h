@@ -18,5 +18,6 @@ static inline struct gf_caller gf_conn_caller(const struct gf_conn *conn, uint16
         .hasty = conn->session.hasty,
         .tracks = conn->tracks,
         .one_core = gf_conn_sees_one_core(conn),
+        .is_followed = conn->order.is_followed,
     };
 }

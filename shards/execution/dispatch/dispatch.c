@@ -285,7 +285,7 @@ static uint32_t run_ahead(struct gf_conn *conn, const char *data, uint32_t count
         if (GF_UNLIKELY(is_under_way(conn))) {
             enum gf_order_verdict verdict;
 
-            if (conn->batched_count > 0) {
+            if (conn->batched_count > 0 && !conn->order.has_lone) {
                 ran = gf_batching_add(conn, ahead, count - i);
                 if (ran > 0) {
                     i += ran - 1;
@@ -318,21 +318,7 @@ static uint32_t run_ahead(struct gf_conn *conn, const char *data, uint32_t count
 /* The parser met bytes that are no request: say so behind everything outstanding, then hang up. */
 static void protocol_error(struct gf_conn *conn)
 {
-    struct gf_reply *reply = &conn->reply;
-    struct gf_request *request = NULL;
-    struct gf_reply parked;
-
-    if (conn->requests_count > 0) {
-        request = gf_answer_park(conn, &parked);
-        reply = &parked;
-    }
-    gf_reply_error_format(reply, GF_MSG_PROTOCOL, gf_bytes_of(conn->parser.error_text),
-                          GF_BYTES(""));
-    gf_reply_end(reply);
-    reply->failed = false;
-    gf_stats_count_error(conn->worker, GF_MSG_PROTOCOL);
-    if (request)
-        gf_answer_parked(conn, request);
+    gf_answer_error(conn, GF_MSG_PROTOCOL, conn->parser.error_text);
     gf_conn_log(conn, GF_INCIDENT_CLOSED, "closed: protocol error: %s", conn->parser.error_text);
     gf_conn_close(conn, true);
 }
@@ -454,6 +440,7 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
         size_t parsed_size;
 
         result = parse_ahead(conn, data + used, size - used, &count, &parsed_size);
+        gf_order_expect(conn, count > 1 || used + parsed_size < size);
         ran = run_counted(conn, data + used, count, parsed_size);
         if (ran < count) {
             /* What was parsed and did not run is parsed again later. */

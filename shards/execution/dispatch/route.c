@@ -238,7 +238,7 @@ static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
     enum gf_borrow_result borrowed;
 
     if ((ahead->command->flags & GF_GROWS) && !gf_worker_has_room(worker, 0)) {
-        gf_answer_error(conn, GF_MSG_OOM); /* before any part of it ran */
+        gf_answer_error(conn, GF_MSG_OOM, NULL); /* before any part of it ran */
         gf_worker_stats_of(worker, ahead->command)->rejected++;
         return true;
     }

@@ -57,7 +57,8 @@ void gf_request_foresee(struct gf_worker *worker, const struct gf_request *reque
 }
 
 /* Locks its keys, which are free. Who lists keys passes a long command that makes its key in the
- * end. But a write that runs later than its time may keep a key that seems to have expired. */
+ * end, unless it is followed (batches/order.h). Or unless it runs later than its time, and so may
+ * keep a key that seems to have expired. */
 static void request_hold(struct gf_worker *worker, struct gf_request *request, bool is_cold)
 {
     struct gf_row *row = &request->row;
@@ -69,7 +70,7 @@ static void request_hold(struct gf_worker *worker, struct gf_request *request, b
         .count = request->partitions_count,
         .holds = true,
         .changes = request->hashes && gf_request_writes(request) &&
-                   (is_cold || row->is_part || row->now_ms != 0),
+                   (is_cold || row->is_part || row->now_ms != 0 || request->caller.is_followed),
     };
     gf_locks_take(&worker->locks, &request->claim);
     if (request->claim.changes)
@@ -289,6 +290,7 @@ static bool request_claim(struct gf_worker *worker, struct gf_request *request)
     bool sliced = (request->command->flags & (GF_SLICED | GF_BLOCKING)) == GF_SLICED &&
                   (request->hashes || request->command->finds_more ||
                    gf_cold_is_walked_by(worker, request->command));
+    bool is_free;
 
     request->claim = (struct gf_claim){
         .partitions = request->partitions,
@@ -302,13 +304,17 @@ static bool request_claim(struct gf_worker *worker, struct gf_request *request)
         .granted = request_granted,
         .refused = may_be_refused(request) ? request_refused : NULL,
     };
-    if (!gf_locks_would(&worker->locks, &request->claim))
-        request->claim.changes = request->hashes && !request->waiter && gf_request_writes(request);
-    else if (!sliced || !gf_request_is_worth_slices(worker, request))
+    is_free = gf_locks_would(&worker->locks, &request->claim);
+    if (is_free && (!sliced || !gf_request_is_worth_slices(worker, request)))
         return true;
+    request->claim.changes = (!is_free || request->caller.is_followed) && request->hashes &&
+                             !request->waiter && gf_request_writes(request);
     request->holds = sliced;
-    if (gf_locks_claim(&worker->locks, &request->claim))
+    if (gf_locks_claim(&worker->locks, &request->claim)) {
+        if (request->claim.changes)
+            gf_request_foresee(worker, request);
         return true;
+    }
     if (gf_claim_is_placed(&request->claim) && !request->claim.is_first) {
         request->row.now_ms = gf_core_now_ms(worker->core);
         gf_request_foresee(worker, request);

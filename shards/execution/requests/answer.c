@@ -51,7 +51,7 @@ void gf_answer_limit_parked(struct gf_conn *conn, struct gf_request *request)
     gf_conn_flush_later(conn);
 }
 
-void gf_answer_error(struct gf_conn *conn, enum gf_message_id message)
+void gf_answer_error(struct gf_conn *conn, enum gf_message_id message, const char *detail)
 {
     struct gf_reply *reply = &conn->reply;
     struct gf_request *request = NULL;
@@ -61,7 +61,10 @@ void gf_answer_error(struct gf_conn *conn, enum gf_message_id message)
         request = gf_answer_park(conn, &parked);
         reply = &parked;
     }
-    gf_reply_error(reply, message);
+    if (detail)
+        gf_reply_error_explain(reply, message, detail, "");
+    else
+        gf_reply_error(reply, message);
     gf_reply_end(reply);
     reply->failed = false;
     gf_stats_count_error(conn->worker, message);

@@ -16,8 +16,9 @@ struct gf_request;
 struct gf_request *gf_answer_park(struct gf_conn *conn, struct gf_reply *ret_reply);
 void gf_answer_parked(struct gf_conn *conn, struct gf_request *request);
 
-/* gf_answer_error - answer with an error and count it. It is parked if necessary. */
-void gf_answer_error(struct gf_conn *conn, enum gf_message_id message);
+/* gf_answer_error - answer with an error and count it. It is parked if necessary.
+ * `detail` fills the gap in its text, or is NULL. */
+void gf_answer_error(struct gf_conn *conn, enum gf_message_id message, const char *detail);
 
 /* gf_answer_confirm - the next answer speaks of data, though no command on keys has made it. In a
  * cluster with `sync`, it waits until a majority has confirmed that this node still leads. */

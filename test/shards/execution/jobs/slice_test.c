@@ -131,6 +131,38 @@ Test(slice, names_are_looked_at_meanwhile_and_whole_databases_wait)
     node_client_close(&flusher);
 }
 
+/* KEYS must not show the second key without the first. */
+static void expect_keys_in_order(const char *first, const char *second)
+{
+    node_client_send(&other, "KEYS *\r\nPING\r\n");
+    for (unsigned i = 0; !strstr(other.in, "+PONG"); i++) {
+        cr_assert_lt(i, 100000);
+        node_turn_all(&node, 1);
+        node_client_read(&other);
+    }
+    cr_assert(strstr(other.in, first) || !strstr(other.in, second), "%s", other.in);
+    node_client_expect(&client, ":1\r\n+OK\r\n");
+}
+
+Test(slice, no_listing_shows_a_later_key_of_its_pipeline_first)
+{
+    set_make("a");
+    node_client_send(&client, "COPY a first\r\nSET second 1\r\n");
+    node_turn(&node, 0);
+    cr_assert(is_suspended());
+    expect_keys_in_order("first", "second");
+}
+
+Test(slice, nor_a_key_that_its_client_sends_meanwhile)
+{
+    set_make("a");
+    copy_begin("a", "first");
+    node_client_send(&client, "SET second 1\r\n");
+    node_turn(&node, 0);
+    cr_assert(is_suspended());
+    expect_keys_in_order("first", "second");
+}
+
 Test(slice, several_take_turns)
 {
     struct node_client more;
@@ -380,6 +412,22 @@ Test(slice_spread, who_looks_at_names_and_waits_keeps_nobody_from_keys, .timeout
     cr_assert(is_held(far));
     node_client_expect(&remote, ":1\r\n");
     node_client_close(&remote);
+    teardown();
+}
+
+Test(slice_spread, no_listing_shows_a_later_key_of_its_pipeline_first, .timeout = 60)
+{
+    char far[16], near[16], from[24], first[24];
+
+    start(2);
+    node_key(&node, 1, 0, far);
+    node_key(&node, 0, 0, near);
+    snprintf(from, sizeof(from), "{%s}a", far);
+    snprintf(first, sizeof(first), "{%s}b", far);
+    set_make(from);
+    node_client_format(&client, "COPY %s %s\r\nSET {%s}second 1\r\n", from, first, near);
+    node_turn_all(&node, 3);
+    expect_keys_in_order(first, "second");
     teardown();
 }
 
