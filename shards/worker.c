@@ -94,7 +94,6 @@ static const struct gf_request_hooks request_hooks = {
     .publish = gf_publish_dispatch,
     .subscriptions_count = gf_pubsub_total,
     .script = gf_scripts_dispatch,
-    .start_exec = gf_scripts_start_exec,
     .start_command = gf_scripts_start_command,
     .script_is_missing = gf_scripts_is_missing,
     .why_no_search = gf_search_why_no_exec,

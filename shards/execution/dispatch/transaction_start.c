@@ -131,7 +131,6 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
     enum gf_batching_result joined;
     bool started;
     struct gf_plan plan;
-    struct gf_link *link;
 
     if (!transaction->exec_word)
         transaction->exec_word = gf_words_copy(&word, 1);
@@ -145,11 +144,11 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
         answer_error(conn, exec, GF_MSG_EXEC_ABORTED_FOR);
         return true;
     }
-    while ((link = gf_list_pop_front(&conn->watches)))
-        gf_list_push_back(&transaction->watches, link);
+    gf_list_splice_back(&transaction->watches, &conn->watches);
     if (transaction->needs_job || transaction->is_over_nodes) {
         gf_conn_hold(conn);
-        worker->request_hooks->start_exec(request_make(conn, exec));
+        (void)request_make(conn, exec);
+        gf_transaction_start_job(transaction);
         return true;
     }
     if (!gf_borrow_is_usual(worker) &&

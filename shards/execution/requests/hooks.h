@@ -42,8 +42,7 @@ struct gf_request_hooks {
     /* Starts a script, compound command or flush outside a transaction. false: try it later. */
     bool (*script)(struct gf_conn *conn, const struct gf_command *command,
                    const struct gf_bytes *words, uint32_t count);
-    /* Start a job: see gf_scripts_start_exec and gf_scripts_start_command. */
-    void (*start_exec)(struct gf_request *request);
+    /* Starts a job: see gf_scripts_start_command. */
     void (*start_command)(struct gf_request *request, struct gf_plan *plan);
     /* Whether an EXEC with scripts would meet an EVALSHA that gets NOSCRIPT. */
     bool (*script_is_missing)(const struct gf_conn *conn);

@@ -85,29 +85,41 @@ static bool may_share(const struct gf_job *job)
            !(job->use.reads && conn->session.hasty && conn->worker->durable.sync);
 }
 
+static void job_make_plain(struct gf_worker *worker, struct gf_job *job, const struct gf_plan *plan)
+{
+    const struct gf_transaction *transaction = job->transaction;
+    const struct gf_request *request = job->request;
+    bool spans = !transaction || gf_plan_spans(plan, transaction->flags);
+
+    job->errand.pipelined = !transaction || transaction->errand.pipelined;
+    job->run = transaction ? transaction_run : request->waiter ? stand_in_run : command_run;
+    gf_job_make_plain(worker, job,
+                      transaction ? (struct gf_hold_use){.changes = true} : use_of(request, plan));
+    job->shares = spans && may_share(job);
+    job->has_own_log = !spans && (plan->keys_count == 0 || plan->core == request->owner);
+    worker->counters.commands_multi += spans;
+}
+
 void gf_scripts_start_command(struct gf_request *request, struct gf_plan *plan)
 {
     struct gf_worker *worker = gf_worker_of(gf_core_here());
     struct gf_transaction *transaction =
         request->errand ? gf_transaction_of(request->errand) : NULL;
     uint32_t flags = transaction ? transaction->flags : request->command->flags;
-    bool spans = !transaction || gf_plan_spans(plan, flags);
-    struct gf_hold_use use =
-        transaction ? (struct gf_hold_use){.changes = true} : use_of(request, plan);
-    struct gf_job *job = gf_job_create(request, plan->keys_count);
+    bool is_plain = !transaction || !(transaction->needs_job || transaction->is_over_nodes);
+    struct gf_job *job =
+        gf_job_create(request, plan->keys_count + (is_plain ? 0 : transaction->commands_count));
     const uint64_t *hashes = gf_plan_hashes(plan);
 
     for (uint32_t i = 0; i < plan->keys_count; i++)
         job->keys[i] = (struct gf_hold_key){.hash = hashes[i], .partition = plan->partitions[i]};
     job->keys_count = plan->keys_count;
     job->transaction = transaction;
-    job->errand.pipelined = !transaction || transaction->errand.pipelined;
-    job->run = transaction ? transaction_run : request->waiter ? stand_in_run : command_run;
     job->script.read_only = !(flags & (GF_WRITE | GF_MAY_REPLICATE));
-    gf_job_make_plain(worker, job, use);
-    job->shares = spans && may_share(job);
-    job->has_own_log = !spans && (plan->keys_count == 0 || plan->core == request->owner);
     worker->scripts->writers += !job->script.read_only;
-    worker->counters.commands_multi += spans;
+    if (is_plain)
+        job_make_plain(worker, job, plan);
+    else
+        gf_job_complete_exec(worker, job);
     gf_batching_start(worker, request);
 }

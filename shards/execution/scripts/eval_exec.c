@@ -6,9 +6,7 @@
 #include "modules/trait.h"
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/dispatch/session.h"
-#include "shards/execution/jobs/request_run.h"
 #include "shards/execution/pubsub/monitor.h"
-#include "shards/execution/requests/plan.h"
 #include "shards/execution/run/execute.h"
 #include "shards/execution/run/readers.h"
 #include "shards/execution/script_store/caseless.h"
@@ -236,43 +234,20 @@ static bool changes_libraries(const struct gf_command *command)
            strcmp(command->group, "scripting") == 0;
 }
 
-/* What the commands of an EXEC need beyond their keys. */
-struct needs {
-    bool all_keys;
-    bool token; /* even without a script */
-};
-
-static void job_add_keys(struct gf_job *job, const struct gf_queued *queued, struct needs *needs)
+/* Returns whether it needs the token, even without a script. */
+static bool job_add_command(struct gf_job *job, const struct gf_queued *queued)
 {
-    struct gf_worker *worker = job->conn->worker;
-    const uint64_t *hashes;
-    struct gf_plan plan;
+    const struct gf_worker *worker = job->conn->worker;
 
-    gf_plan_init(&plan, worker, queued->command);
-    if (gf_plan_keys(&plan, queued->words, queued->words_count)) {
-        hashes = gf_plan_hashes(&plan);
-        for (uint32_t i = 0; i < plan.keys_count; i++)
-            job->keys[job->keys_count++] =
-                (struct gf_hold_key){.hash = hashes[i], .partition = plan.partitions[i]};
-        needs->all_keys |= plan.keys_count == 0;
-        needs->token |= worker->cold && /* sort_job.h */
-                        gf_sort_has_patterns(queued->command, queued->words, queued->words_count);
-    }
-    gf_plan_deinit(&plan);
-}
-
-static void job_add_command(struct gf_job *job, struct gf_queued *queued, struct needs *needs)
-{
-    queued->keys_index = job->keys_count;
-    if (gf_command_has_keys(queued->command))
-        job_add_keys(job, queued, needs);
-    if (changes_libraries(queued->command) && job->conn->worker->layout.logs_shared_state) {
-        job->keys[job->keys_count++] =
-            (struct gf_hold_key){.hash = LIBRARIES_HASH, .partition = GF_LIBRARIES_PARTITION};
-        needs->token = true;
-    }
     if (is_script(queued))
         job_add_script(job, queued);
+    if (changes_libraries(queued->command) && worker->layout.logs_shared_state) {
+        job->keys[job->keys_count++] =
+            (struct gf_hold_key){.hash = LIBRARIES_HASH, .partition = GF_LIBRARIES_PARTITION};
+        return true;
+    }
+    return worker->cold && /* sort_job.h */
+           gf_sort_has_patterns(queued->command, queued->words, queued->words_count);
 }
 
 /* Beside a script, or over nodes: it counts keys, or may replace a function. */
@@ -289,34 +264,21 @@ static bool any_roams(const struct gf_transaction *transaction)
     return false;
 }
 
-void gf_scripts_start_exec(struct gf_request *request)
+void gf_job_complete_exec(struct gf_worker *worker, struct gf_job *job)
 {
-    struct gf_worker *worker = request->conn->worker;
-    struct gf_transaction *transaction = gf_transaction_of(request->errand);
-    const struct gf_list *watches = &transaction->watches;
-    struct gf_job *job = gf_job_create(request, gf_transaction_keys_max(transaction));
-    struct needs needs = {0};
+    const struct gf_transaction *transaction = job->transaction;
+    bool needs_token = false;
 
-    job->transaction = transaction;
     job->run = gf_job_run_exec;
-    job->script.read_only = !(transaction->flags & (GF_WRITE | GF_MAY_REPLICATE));
-    worker->scripts->writers += !job->script.read_only;
     for (uint32_t i = 0; i < transaction->commands_count; i++)
-        job_add_command(job, &transaction->commands[i], &needs);
-    for (struct gf_link *link = gf_list_peek_front(watches); link;
-         link = gf_list_next(watches, link)) {
-        const struct gf_watch *watch = gf_container(link, struct gf_watch, link);
-
-        job->keys[job->keys_count++] =
-            (struct gf_hold_key){.hash = watch->hash, .partition = watch->partition};
-    }
+        needs_token |= job_add_command(job, &transaction->commands[i]);
     job->is_over_nodes = transaction->is_over_nodes;
     if (job->is_over_nodes)
-        gf_request_retire(worker, request);
-    if (transaction->has_scripts || job->is_over_nodes || needs.token)
-        job->roams |= needs.all_keys || needs.token || any_roams(transaction);
+        gf_request_retire(worker, job->request);
+    if (transaction->has_scripts || job->is_over_nodes || needs_token)
+        job->roams |= transaction->needs_all_keys || needs_token || any_roams(transaction);
     else
-        gf_job_make_plain(worker, job,
-                          (struct gf_hold_use){.is_whole = needs.all_keys, .changes = true});
-    gf_request_arrive(worker, request);
+        gf_job_make_plain(
+            worker, job,
+            (struct gf_hold_use){.is_whole = transaction->needs_all_keys, .changes = true});
 }

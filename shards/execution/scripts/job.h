@@ -88,6 +88,10 @@ struct gf_call gf_job_call(const struct gf_job *job);
 /* gf_job_run_exec - the `run` of a job with a transaction. */
 enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job);
 
+/* gf_job_complete_exec - one with gf_transaction.needs_job, or over nodes, has its named keys. Adds
+ * what else it needs: at most one key for each command. */
+void gf_job_complete_exec(struct gf_worker *worker, struct gf_job *job);
+
 /* gf_job_pass_turn - it has run. Returns the job of its connection that may run now; or NULL. */
 struct gf_job *gf_job_pass_turn(struct gf_job *job);
 

@@ -59,12 +59,8 @@ void gf_scripts_deinit(struct gf_worker *worker);
 bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
                          const struct gf_bytes *words, uint32_t count);
 
-/* gf_scripts_start_exec - start the request of an EXEC with gf_transaction.needs_job, or over
- * nodes. Its connection is held. */
-void gf_scripts_start_exec(struct gf_request *request);
-
 /* gf_scripts_start_command - start a request as a job that locks what the plan says: a command, a
- * stand-in, or any other EXEC. Earlier requests of its connection are answered, or are jobs of this
+ * stand-in, or an EXEC. Earlier requests of its connection are answered, or are jobs of this
  * core. The connection of an EXEC is held. */
 void gf_scripts_start_command(struct gf_request *request, struct gf_plan *plan);
 

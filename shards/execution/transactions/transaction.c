@@ -36,12 +36,10 @@ void gf_transaction_free(struct gf_worker *worker, struct gf_transaction *transa
 struct gf_transaction *gf_transaction_detach(struct gf_conn *conn)
 {
     struct gf_transaction *transaction = conn->transaction;
-    struct gf_link *link;
 
     conn->transaction = NULL;
     conn->attention &= ~(uint32_t)GF_ATTENTION_MULTI;
-    while ((link = gf_list_pop_front(&conn->watches)))
-        gf_list_push_back(&transaction->watches, link);
+    gf_list_splice_back(&transaction->watches, &conn->watches);
     return transaction;
 }
 

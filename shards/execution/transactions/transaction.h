@@ -40,7 +40,7 @@ struct gf_queued {
     const struct gf_command *command;
     struct gf_bytes *words; /* with their bytes in one block; owned */
     uint32_t words_count;
-    uint32_t keys_index; /* with scripts: of its first key among those of all commands */
+    uint32_t keys_index; /* of its first key in the plan of the transaction */
     size_t size;         /* bytes of its words */
     uint16_t partition;  /* in batches: of its last key */
     uint64_t away_ns;    /* how long it ran on another core, if it was timed on its own */
@@ -52,15 +52,16 @@ struct gf_transaction {
     struct gf_queued *commands; /* owned                                                  */
     uint32_t commands_count;
     uint32_t commands_capacity;
-    size_t size;        /* bytes of their words                                   */
-    uint32_t flags;     /* enum gf_command_flag of any of them                    */
-    uint32_t queue_db;  /* of the next one; kept only for a user with limits */
-    bool has_scripts;   /* or compound commands */
-    bool needs_job;     /* one of them is not plain, or REPLICAOF's source has sent it */
-    bool has_strict;    /* commands (modules/strict.h) */
-    bool has_effects;   /* it is too late for a command with GF_GUARDS */
-    bool is_over_nodes; /* its EXEC has a coordinator (routing/) */
-    bool broken;        /* a command was refused                                  */
+    size_t size;         /* bytes of their words                                   */
+    uint32_t flags;      /* enum gf_command_flag of any of them                    */
+    uint32_t queue_db;   /* of the next one; kept only for a user with limits */
+    bool has_scripts;    /* or compound commands */
+    bool needs_job;      /* one of them is not plain, or REPLICAOF's source has sent it */
+    bool needs_all_keys; /* known once it has a plan */
+    bool has_strict;     /* commands (modules/strict.h) */
+    bool has_effects;    /* it is too late for a command with GF_GUARDS */
+    bool is_over_nodes;  /* its EXEC has a coordinator (routing/) */
+    bool broken;         /* a command was refused                                  */
     /* From EXEC on: */
     struct gf_conn *conn; /* pinned; used at home only                              */
     struct gf_request *request;
@@ -106,10 +107,10 @@ void gf_transaction_refused(struct gf_conn *conn, const struct gf_command *comma
 /* gf_transaction_uses_data - from EXEC on: it reads, writes, publishes or watches. */
 bool gf_transaction_uses_data(const struct gf_transaction *transaction);
 
-/* gf_transaction_plan - the keys of all its commands, which are plain, and the watched ones. */
-void gf_transaction_plan(struct gf_plan *all, const struct gf_transaction *transaction);
+/* gf_transaction_plan - the keys that its commands name, and the watched ones. */
+void gf_transaction_plan(struct gf_plan *all, struct gf_transaction *transaction);
 
-/* For an EXEC whose rows are turned back (batching.h); it is detached, and has its `exec`.
+/* For a transaction that is detached, and has its `exec`.
  *
  * gf_transaction_request - its request, which the caller puts into the pipeline.
  * gf_transaction_start_job - afterwards. */

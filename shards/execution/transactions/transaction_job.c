@@ -9,22 +9,21 @@
 #include "shards/execution/transactions/watch.h"
 #include "shards/worker.h"
 
-static void keys_add(struct gf_plan *all, const struct gf_queued *queued)
+/* Returns false: the command needs all keys. */
+static bool keys_add(struct gf_plan *all, const struct gf_queued *queued)
 {
     struct gf_plan plan;
+    bool has_keys;
 
     gf_plan_init(&plan, all->worker, queued->command);
-    if (gf_plan_keys(&plan, queued->words, queued->words_count)) {
-        const uint64_t *hashes = gf_plan_hashes(&plan);
-
-        GF_ASSERT(hashes != NULL); /* it is plain */
-        for (uint32_t i = 0; i < plan.keys_count; i++)
-            gf_plan_add_key(all, plan.partitions[i], hashes[i]);
-    }
+    has_keys = gf_plan_keys(&plan, queued->words, queued->words_count);
+    for (uint32_t i = 0; has_keys && i < plan.keys_count; i++)
+        gf_plan_add_key(all, plan.partitions[i], gf_plan_hashes(&plan)[i]);
     gf_plan_deinit(&plan);
+    return !has_keys || plan.keys_count > 0;
 }
 
-uint32_t gf_transaction_keys_max(const struct gf_transaction *transaction)
+static uint32_t keys_max(const struct gf_transaction *transaction)
 {
     const struct gf_list *watches = &transaction->watches;
     uint32_t count = 0;
@@ -37,15 +36,19 @@ uint32_t gf_transaction_keys_max(const struct gf_transaction *transaction)
     return count;
 }
 
-void gf_transaction_plan(struct gf_plan *all, const struct gf_transaction *transaction)
+void gf_transaction_plan(struct gf_plan *all, struct gf_transaction *transaction)
 {
     const struct gf_list *watches = &transaction->watches;
 
-    gf_plan_reserve_keys(all, gf_transaction_keys_max(transaction));
+    gf_plan_reserve_keys(all, keys_max(transaction));
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
-        if (gf_command_has_keys(transaction->commands[i].command))
-            keys_add(all, &transaction->commands[i]);
+        struct gf_queued *queued = &transaction->commands[i];
+
+        queued->keys_index = all->keys_count;
+        if (gf_command_has_keys(queued->command) && !keys_add(all, queued))
+            transaction->needs_all_keys = true;
     }
+    GF_ASSERT(transaction->needs_job || !transaction->needs_all_keys);
     for (struct gf_link *link = gf_list_peek_front(watches); link;
          link = gf_list_next(watches, link)) {
         const struct gf_watch *watch = gf_container(link, struct gf_watch, link);

@@ -26,9 +26,6 @@ struct gf_errand gf_transaction_errand(void);
 void gf_transaction_show(struct gf_conn *conn, const struct gf_command *command,
                          const struct gf_bytes *words, uint32_t count);
 
-/* gf_transaction_keys_max - its commands and watches name no more keys than this. */
-uint32_t gf_transaction_keys_max(const struct gf_transaction *transaction);
-
 /* gf_transaction_is_long - with its keys here: one of its commands is worth slices. */
 bool gf_transaction_is_long(const struct gf_worker *worker,
                             const struct gf_transaction *transaction, uint32_t db);
