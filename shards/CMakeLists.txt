@@ -70,7 +70,6 @@ gf_library(shards
   admin/commands/cluster_kind.c
   admin/commands/cluster_scan.c
   admin/commands/cluster_slot.c
-  admin/commands/compare_command.c
   admin/commands/config_apply.c
   admin/commands/config_command.c
   admin/commands/config_log.c

@@ -7,11 +7,6 @@
 
 #define SHOWN_COUNT 10 /* when nothing else is asked for */
 
-struct log_fanout {
-    struct gf_fanout_command fanout; /* first */
-    uint64_t count;
-};
-
 /* A copy of one core's entries, the latest first. */
 struct log_slot {
     struct gf_denial_entry *entries; /* owned */
@@ -91,7 +86,7 @@ static void log_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
     while ((entry = oldest_pop(fanout)))
         (void)gf_denials_add(&all, entry); /* it has its id */
     gf_denials_trim(&all, fanout->worker->settings.acllog_max_len);
-    gf_denials_trim(&all, gf_container(fanout, struct log_fanout, fanout)->count);
+    gf_denials_trim(&all, fanout->argument);
     gf_reply_array(reply, all.count);
     for (struct gf_link *link = gf_list_peek_front(&all.entries); link;
          link = gf_list_next(&all.entries, link))
@@ -108,23 +103,16 @@ static void log_deinit(struct gf_fanout_command *fanout)
 }
 
 static const struct gf_fanout_command_kind log_kind = {
-    .size = sizeof(struct log_fanout),
     .slot_size = sizeof(struct log_slot),
     .on_core = log_on_core,
     .answer = log_answer,
     .deinit = log_deinit,
 };
 
-static void reset_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+static void log_reset(struct gf_worker *worker)
 {
-    (void)fanout;
     gf_denials_trim(&worker->denials, 0);
 }
-
-static const struct gf_fanout_command_kind reset_kind = {
-    .size = sizeof(struct gf_fanout_command),
-    .on_core = reset_on_core,
-};
 
 void gf_acl_log(struct gf_exec *x)
 {
@@ -134,13 +122,10 @@ void gf_acl_log(struct gf_exec *x)
     if (x->args->count > 3) {
         gf_reply_error_format(x->reply, GF_MSG_SUBCOMMAND_WORDS, words[1], GF_BYTES("ACL"));
     } else if (x->args->count == 3 && gf_bytes_is(words[2], "RESET")) {
-        gf_fanout_command_start(gf_fanout_command_create(x, &reset_kind));
+        gf_fanout_command_call(x, log_reset, "OK");
     } else if (x->args->count == 3 && !gf_bytes_parse_i64(words[2], &count)) {
         gf_reply_error(x->reply, GF_MSG_NOT_INTEGER);
     } else {
-        struct gf_fanout_command *fanout = gf_fanout_command_create(x, &log_kind);
-
-        gf_container(fanout, struct log_fanout, fanout)->count = count > 0 ? (uint64_t)count : 0;
-        gf_fanout_command_start(fanout);
+        gf_fanout_command_run(x, &log_kind, count > 0 ? (uint64_t)count : 0);
     }
 }

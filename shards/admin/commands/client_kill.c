@@ -13,11 +13,7 @@ struct kill_fanout {
     struct gf_fanout_command fanout; /* first */
     struct gf_client_filter *filter; /* owned */
     bool old_form;                   /* CLIENT KILL address: answers OK or an error, not a number */
-};
-
-struct kill_slot {
-    uint64_t killed;
-    bool self; /* the connection that asked is among them: it hears the answer first */
+    bool kills_self; /* set by the home core: the connection that asked hears the answer first */
 };
 
 /* The other end would replace an idle tunnel without a word to its client, so it is told why. */
@@ -33,7 +29,6 @@ static void kill_other(struct gf_conn *conn)
 static void kill_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     struct kill_fanout *kill = gf_container(fanout, struct kill_fanout, fanout);
-    struct kill_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
 
     while (link) {
@@ -42,10 +37,10 @@ static void kill_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
         link = gf_list_next(&worker->conns, link);
         if (!gf_client_filter_matches(kill->filter, conn))
             continue;
-        slot->killed++;
+        fanout->total++;
         conn->session.tunnel.is_killed = true;
         if (conn == fanout->conn)
-            slot->self = true;
+            kill->kills_self = true;
         else
             kill_other(conn);
     }
@@ -54,17 +49,11 @@ static void kill_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
 static void kill_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
     const struct kill_fanout *kill = gf_container(fanout, struct kill_fanout, fanout);
-    uint64_t killed = 0;
 
-    for (uint32_t core = 0; core < fanout->cores_count; core++) {
-        const struct kill_slot *slot = gf_fanout_command_slot(fanout, core);
-
-        killed += slot->killed;
-        fanout->close |= slot->self;
-    }
+    fanout->close = kill->kills_self;
     if (!kill->old_form)
-        gf_reply_int(reply, (int64_t)killed);
-    else if (killed > 0)
+        gf_reply_int(reply, (int64_t)fanout->total);
+    else if (fanout->total > 0)
         gf_reply_ok(reply);
     else
         gf_reply_error(reply, GF_MSG_CLIENT_NOT_FOUND);
@@ -77,7 +66,6 @@ static void kill_deinit(struct gf_fanout_command *fanout)
 
 static const struct gf_fanout_command_kind kill_kind = {
     .size = sizeof(struct kill_fanout),
-    .slot_size = sizeof(struct kill_slot),
     .whole = true,
     .on_core = kill_on_core,
     .answer = kill_answer,

@@ -184,7 +184,6 @@ struct unblock_fanout {
 static void unblock_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     const struct unblock_fanout *unblock = gf_container(fanout, struct unblock_fanout, fanout);
-    uint64_t *unblocked = gf_fanout_command_slot(fanout, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
 
     for (; link; link = gf_list_next(&worker->conns, link)) {
@@ -192,25 +191,15 @@ static void unblock_on_core(struct gf_worker *worker, struct gf_fanout_command *
 
         if (conn->session.id != unblock->id)
             continue;
-        *unblocked |= conn->blocked ? gf_waiters_unblock(conn, unblock->end)
-                                    : gf_blocked_end(conn, unblock->end);
+        fanout->total += conn->blocked ? gf_waiters_unblock(conn, unblock->end)
+                                       : gf_blocked_end(conn, unblock->end);
     }
-}
-
-static void unblock_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
-{
-    uint64_t unblocked = 0;
-
-    for (uint32_t core = 0; core < fanout->cores_count; core++)
-        unblocked += *(const uint64_t *)gf_fanout_command_slot(fanout, core);
-    gf_reply_int(reply, (int64_t)unblocked);
 }
 
 static const struct gf_fanout_command_kind unblock_kind = {
     .size = sizeof(struct unblock_fanout),
-    .slot_size = sizeof(uint64_t),
     .on_core = unblock_on_core,
-    .answer = unblock_answer,
+    .answer = gf_fanout_command_answer_total,
 };
 
 static void unblock_start(struct gf_exec *x, uint64_t id, enum gf_wait_end end)

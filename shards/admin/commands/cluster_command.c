@@ -10,14 +10,15 @@
 #include "modules/command/command.h"
 #include "modules/trait.h"
 #include "shards/admin/commands/cluster_kind.h"
-#include "shards/admin/commands/compare_command.h"
 #include "shards/admin/commands/office_command.h"
 #include "shards/admin/commands/topology.h"
 #include "shards/base/partitions/slot.h"
 #include "shards/execution/clients/cluster.h"
 #include "shards/execution/clients/conn.h"
+#include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
+#include "shards/storage/log/scrub.h"
 #include "shards/worker.h"
 
 /* One node without its slots: an address and a name, two ids, a few numbers. */
@@ -364,6 +365,14 @@ static void cluster_spread(struct gf_exec *x)
         gf_cluster_kind_of(gf_session_of(x)->worker)->spread(x);
 }
 
+static void cluster_compare(struct gf_exec *x)
+{
+    if (!gf_session_of(x)->worker->apply.scrub)
+        gf_reply_error_text(x->reply, "ERR this server keeps no copies to compare");
+    else
+        gf_fanout_command_call(x, gf_scrub_now, "Background comparison started");
+}
+
 static void read_only(struct gf_exec *x)
 {
     gf_session_of(x)->conn->session.read_only = true;
@@ -517,7 +526,7 @@ static const struct gf_command cluster_subcommands[] = {
                          {.name = "partition", .type = GF_ARG_INTEGER, .token = "PARTITION"})}),
     },
     {
-        .name = "COMPARE", .run = gf_cluster_compare_run, .arity = 2, .traits = GF_ABOUT_REPLICAS,
+        .name = "COMPARE", .run = cluster_compare, .arity = 2, .traits = GF_ABOUT_REPLICAS,
         .flags = CLUSTER_CHANGE | GF_NOSCRIPT | GF_NO_MULTI,
         .since = "7.2.0", .group = "cluster", .complexity = "O(1); O(N) in the background",
         .summary = "Compares all copies with their leaders, and repairs those that differ. "

@@ -181,21 +181,16 @@ static void config_set_apply(struct gf_worker *worker, const struct config_set_f
 static void config_set_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     struct config_set_fanout *set = gf_container(fanout, struct config_set_fanout, fanout);
-    bool *is_closing = gf_fanout_command_slot(fanout, worker->core->id);
 
     if (!set->applied)
         config_set_apply(worker, set);
-    *is_closing = worker->listeners.closing_count > 0;
+    fanout->total += worker->listeners.closing_count;
 }
 
 static bool config_set_again(struct gf_fanout_command *fanout)
 {
     gf_container(fanout, struct config_set_fanout, fanout)->applied = true;
-    for (uint32_t core = 0; core < fanout->cores_count; core++) {
-        if (*(const bool *)gf_fanout_command_slot(fanout, core))
-            return true;
-    }
-    return false;
+    return fanout->total > 0; /* old sockets are still closing */
 }
 
 static bool config_set_shared_again(struct gf_fanout_command *fanout)
@@ -238,7 +233,6 @@ static void config_set_deinit(struct gf_fanout_command *fanout)
 
 static const struct gf_fanout_command_kind config_set_kind = {
     .size = sizeof(struct config_set_fanout),
-    .slot_size = sizeof(bool),
     .on_core = config_set_on_core,
     .again = config_set_again,
     .answer = config_set_answer,
@@ -247,7 +241,6 @@ static const struct gf_fanout_command_kind config_set_kind = {
 
 static const struct gf_fanout_command_kind config_set_shared_kind = {
     .size = sizeof(struct config_set_fanout),
-    .slot_size = sizeof(bool),
     .settled = true,
     .on_core = config_set_on_core,
     .again = config_set_shared_again,
@@ -565,22 +558,16 @@ void gf_config_set_one(struct gf_exec *x, const char *name, struct gf_bytes valu
 
 /* ---- CONFIG RESETSTAT, CONFIG REWRITE ------------------------------------------------------ */
 
-static void resetstat_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+static void stats_reset(struct gf_worker *worker)
 {
-    (void)fanout;
     gf_stats_reset(worker);
     gf_usage_reset_slots(worker);
     gf_cold_figures_reset(worker);
 }
 
-static const struct gf_fanout_command_kind resetstat_kind = {
-    .size = sizeof(struct gf_fanout_command),
-    .on_core = resetstat_on_core,
-};
-
 static void config_resetstat(struct gf_exec *x)
 {
-    gf_fanout_command_start(gf_fanout_command_create(x, &resetstat_kind));
+    gf_fanout_command_call(x, stats_reset, "OK");
 }
 
 static int rewrite_file(struct gf_worker *worker, const struct gf_settings *settings)

@@ -51,33 +51,20 @@ static void debug_spin(struct gf_exec *x)
     core_hold(x, true);
 }
 
-struct expire_fanout {
-    struct gf_fanout_command fanout; /* first */
-    bool paused;
-};
-
 static void expire_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    worker->background->expire_paused = gf_container(fanout, struct expire_fanout, fanout)->paused;
+    worker->background->expire_paused = fanout->argument == 0;
 }
-
-static const struct gf_fanout_command_kind expire_kind = {
-    .size = sizeof(struct expire_fanout),
-    .on_core = expire_on_core,
-};
 
 static void debug_set_active_expire(struct gf_exec *x)
 {
+    static const struct gf_fanout_command_kind kind = {.on_core = expire_on_core};
     int64_t active;
-    struct gf_fanout_command *fanout;
 
     x->args->index = 2;
     active = gf_args_next_i64(x->args);
-    if (!gf_args_finish(x->args, x->reply))
-        return;
-    fanout = gf_fanout_command_create(x, &expire_kind);
-    gf_container(fanout, struct expire_fanout, fanout)->paused = active == 0;
-    gf_fanout_command_start(fanout);
+    if (gf_args_finish(x->args, x->reply))
+        gf_fanout_command_run(x, &kind, (uint64_t)active);
 }
 
 static void debug_log(struct gf_exec *x)

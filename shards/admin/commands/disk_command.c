@@ -43,10 +43,8 @@ static void save_answer(struct gf_fanout_command *fanout, struct gf_reply *reply
     gf_reply_ok(reply);
 }
 
-static const struct gf_fanout_command_kind save_kind = {.size = sizeof(struct gf_fanout_command),
-                                                        .settled = true,
-                                                        .on_core = save_on_core,
-                                                        .answer = save_answer};
+static const struct gf_fanout_command_kind save_kind = {
+    .settled = true, .on_core = save_on_core, .answer = save_answer};
 
 static void save(struct gf_exec *x)
 {
@@ -56,55 +54,21 @@ static void save(struct gf_exec *x)
 
 /* ---- BGSAVE, BGREWRITEAOF ------------------------------------------------------------------ */
 
-static void compact_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
-{
-    (void)fanout;
-    gf_compact_now(worker);
-}
-
-static void save_started(struct gf_fanout_command *fanout, struct gf_reply *reply)
-{
-    (void)fanout;
-    gf_reply_status(reply, (struct gf_bytes)GF_BYTES("Background saving started"));
-}
-
-static void rewrite_started(struct gf_fanout_command *fanout, struct gf_reply *reply)
-{
-    (void)fanout;
-    gf_reply_status(reply,
-                    (struct gf_bytes)GF_BYTES("Background append only file rewriting started"));
-}
-
-static const struct gf_fanout_command_kind save_in_background = {
-    .size = sizeof(struct gf_fanout_command), .on_core = compact_on_core, .answer = save_started};
-static const struct gf_fanout_command_kind rewrite_in_background = {
-    .size = sizeof(struct gf_fanout_command),
-    .on_core = compact_on_core,
-    .answer = rewrite_started};
-
 static void cancel_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    *(bool *)gf_fanout_command_slot(fanout, worker->core->id) = gf_compact_cancel(worker);
+    fanout->total += gf_compact_cancel(worker);
 }
 
 static void cancel_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    bool was_saving = false;
-
-    for (uint32_t core = 0; core < fanout->cores_count; core++)
-        was_saving |= *(const bool *)gf_fanout_command_slot(fanout, core);
-    if (was_saving)
+    if (fanout->total > 0)
         gf_reply_status(reply, (struct gf_bytes)GF_BYTES("Background saving cancelled"));
     else
         gf_reply_error(reply, GF_MSG_NOT_SAVING);
 }
 
-static const struct gf_fanout_command_kind cancel_kind = {
-    .size = sizeof(struct gf_fanout_command),
-    .slot_size = sizeof(bool),
-    .on_core = cancel_on_core,
-    .answer = cancel_answer,
-};
+static const struct gf_fanout_command_kind cancel_kind = {.on_core = cancel_on_core,
+                                                          .answer = cancel_answer};
 
 /* One that runs already is enough, for SCHEDULE as well. */
 static void background_save(struct gf_exec *x)
@@ -115,13 +79,13 @@ static void background_save(struct gf_exec *x)
     }
     gf_args_skip_if(x->args, "SCHEDULE");
     if (gf_args_finish(x->args, x->reply) && has_log(x))
-        gf_fanout_command_start(gf_fanout_command_create(x, &save_in_background));
+        gf_fanout_command_call(x, gf_compact_now, "Background saving started");
 }
 
 static void background_rewrite(struct gf_exec *x)
 {
     if (has_log(x))
-        gf_fanout_command_start(gf_fanout_command_create(x, &rewrite_in_background));
+        gf_fanout_command_call(x, gf_compact_now, "Background append only file rewriting started");
 }
 
 /* ---- WAIT, WAITAOF ------------------------------------------------------------------------- */
@@ -168,12 +132,6 @@ static void disks_reply(struct gf_reply *reply, int64_t local)
     gf_reply_int(reply, 0);
 }
 
-static void ignore(struct gf_worker *worker, struct gf_fanout_command *fanout)
-{
-    (void)worker;
-    (void)fanout;
-}
-
 struct wait_fanout {
     struct gf_fanout_command fanout; /* first */
     struct gf_timer timer;
@@ -201,7 +159,7 @@ static void wait_deinit(struct gf_fanout_command *fanout)
 
 static const struct gf_fanout_command_kind wait_kind = {.size = sizeof(struct wait_fanout),
                                                         .settled = true,
-                                                        .on_core = ignore,
+
                                                         .answer = wait_answer,
                                                         .deinit = wait_deinit};
 

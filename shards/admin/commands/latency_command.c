@@ -255,54 +255,37 @@ static void latency_doctor(struct gf_exec *x)
 
 /* ---- LATENCY RESET ------------------------------------------------------------------------- */
 
-struct reset_fanout {
-    struct gf_fanout_command fanout; /* first */
-    uint32_t events;                 /* a bit for each to be forgotten */
-};
-
+/* The argument has a bit for each event to be forgotten, and the total for each that was. So an
+ * event that several cores had counts once. */
 static void reset_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    uint32_t events = gf_container(fanout, struct reset_fanout, fanout)->events;
-    uint32_t *forgotten = gf_fanout_command_slot(fanout, worker->core->id);
-
     for (int event = 0; event < GF_LATENCY_EVENTS_COUNT; event++) {
-        if ((events & 1u << event) != 0 &&
+        if ((fanout->argument & 1u << event) != 0 &&
             gf_latency_reset(&worker->latency, (enum gf_latency_event)event))
-            *forgotten |= 1u << event;
+            fanout->total |= 1u << event;
     }
 }
 
-/* An event that several cores had counts once. */
 static void reset_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    uint32_t forgotten = 0;
-
-    for (uint32_t core = 0; core < fanout->cores_count; core++)
-        forgotten |= *(const uint32_t *)gf_fanout_command_slot(fanout, core);
-    gf_reply_int(reply, __builtin_popcount(forgotten));
+    gf_reply_int(reply, __builtin_popcountll(fanout->total));
 }
-
-static const struct gf_fanout_command_kind reset_kind = {
-    .size = sizeof(struct reset_fanout),
-    .slot_size = sizeof(uint32_t),
-    .on_core = reset_on_core,
-    .answer = reset_answer,
-};
 
 static void latency_reset(struct gf_exec *x)
 {
-    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &reset_kind);
-    uint32_t *events = &gf_container(fanout, struct reset_fanout, fanout)->events;
+    static const struct gf_fanout_command_kind kind = {.on_core = reset_on_core,
+                                                       .answer = reset_answer};
+    uint32_t events = 0;
 
     if (x->args->count == 2)
-        *events = (1u << GF_LATENCY_EVENTS_COUNT) - 1;
+        events = (1u << GF_LATENCY_EVENTS_COUNT) - 1;
     for (uint32_t i = 2; i < x->args->count; i++) {
         enum gf_latency_event event = event_of(x->args->words[i]);
 
         if (event < GF_LATENCY_EVENTS_COUNT)
-            *events |= 1u << event;
+            events |= 1u << event;
     }
-    gf_fanout_command_start(fanout);
+    gf_fanout_command_run(x, &kind, events);
 }
 
 /* ---- LATENCY HISTOGRAM --------------------------------------------------------------------- */

@@ -157,21 +157,15 @@ static void memory_malloc_stats(struct gf_exec *x)
                                  "INFO memory and INFO cores show what every core accounts.");
 }
 
-static void purge_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+static void core_purge(struct gf_worker *worker)
 {
     (void)worker;
-    (void)fanout;
     gf_memory_purge();
 }
 
-static const struct gf_fanout_command_kind purge_kind = {
-    .size = sizeof(struct gf_fanout_command),
-    .on_core = purge_on_core,
-};
-
 static void memory_purge(struct gf_exec *x)
 {
-    gf_fanout_command_start(gf_fanout_command_create(x, &purge_kind));
+    gf_fanout_command_call(x, core_purge, "OK");
 }
 
 /* clang-format off */

@@ -20,14 +20,14 @@ struct order_fanout {
 static void order_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     if (worker->core->id == 0)
-        *(bool *)gf_fanout_command_slot(fanout, 0) =
+        fanout->total +=
             gf_source_order(worker, &gf_container(fanout, struct order_fanout, fanout)->order);
 }
 
 static bool order_again(struct gf_fanout_command *fanout)
 {
     fanout->rest_ns = POLL_NS;
-    return !*(const bool *)gf_fanout_command_slot(fanout, 0);
+    return fanout->total == 0;
 }
 
 static void order_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
@@ -47,7 +47,6 @@ static void order_answer(struct gf_fanout_command *fanout, struct gf_reply *repl
 
 static const struct gf_fanout_command_kind order_kind = {
     .size = sizeof(struct order_fanout),
-    .slot_size = sizeof(bool),
     .on_core = order_on_core,
     .again = order_again,
     .answer = order_answer,

@@ -168,22 +168,19 @@ static void slowlog_get(struct gf_exec *x)
 
 static void len_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    *(uint64_t *)gf_fanout_command_slot(fanout, worker->core->id) = log_of(worker, fanout)->count;
+    fanout->total += log_of(worker, fanout)->count;
 }
 
 static void len_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
     uint64_t kept = gf_container(fanout, struct log_fanout, fanout)->count;
-    uint64_t sum = 0;
+    uint64_t sum = fanout->total;
 
-    for (uint32_t core = 0; core < fanout->cores_count; core++)
-        sum += *(const uint64_t *)gf_fanout_command_slot(fanout, core);
     gf_reply_int(reply, (int64_t)(sum < kept ? sum : kept));
 }
 
 static const struct gf_fanout_command_kind len_kind = {
     .size = sizeof(struct log_fanout),
-    .slot_size = sizeof(uint64_t),
     .on_core = len_on_core,
     .answer = len_answer,
 };

@@ -84,7 +84,6 @@ static void wait_deinit(struct gf_fanout_command *fanout)
 
 struct core_answer {
     bool has_position;
-    bool is_enough;
     uint64_t position;
     uint64_t version;
     uint64_t loss_version;
@@ -96,7 +95,6 @@ static void owner_on_core(struct gf_worker *worker, struct gf_fanout_command *fa
     const struct gf_durable *durable = &worker->durable;
     struct wait *wait = wait_of(fanout);
 
-    answer->is_enough = true;
     if (!durable->open || worker->shutdown.since_ms != 0)
         return;
     if (!answer->has_position) {
@@ -115,18 +113,15 @@ static void owner_on_core(struct gf_worker *worker, struct gf_fanout_command *fa
         if (gf_journal_settled(durable->journal) < answer->position)
             disks.followers_count = 0;
         wait->counts[id] = (uint8_t)(SERVED | disks.is_stored * OWN_DISK | disks.followers_count);
-        answer->is_enough &= is_enough(wait, wait->counts[id]);
+        fanout->total += !is_enough(wait, wait->counts[id]);
     }
 }
 
+/* The total counts the partitions that lack copies. */
 static bool owner_again(struct gf_fanout_command *fanout)
 {
-    bool is_done = true;
-
-    for (uint32_t core = 0; core < fanout->cores_count; core++)
-        is_done &= ((struct core_answer *)gf_fanout_command_slot(fanout, core))->is_enough;
     fanout->rest_ns = rest_ns(wait_of(fanout));
-    return !is_done && !is_over(wait_of(fanout)) && !gf_fanout_command_is_deserted(fanout);
+    return fanout->total > 0 && !is_over(wait_of(fanout)) && !gf_fanout_command_is_deserted(fanout);
 }
 
 static void owner_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)

@@ -15,11 +15,11 @@ struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
                                                    const struct gf_fanout_command_kind *kind)
 {
     struct gf_session_exec *session = gf_session_of(x);
-    struct gf_fanout_command *fanout = gf_alloc_zero(GF_MEMORY_OTHER, kind->size);
-    size_t slot_size = kind->slot_size + kind->whole;
-    size_t stride = (slot_size + GF_CACHE_LINE - 1) / GF_CACHE_LINE * GF_CACHE_LINE;
+    size_t size = kind->size ?: sizeof(struct gf_fanout_command);
+    struct gf_fanout_command *fanout = gf_alloc_zero(GF_MEMORY_OTHER, size);
+    size_t stride = (kind->slot_size + GF_CACHE_LINE - 1) / GF_CACHE_LINE * GF_CACHE_LINE;
 
-    GF_ASSERT(kind->size >= sizeof(*fanout));
+    GF_ASSERT(size >= sizeof(*fanout));
     GF_ASSERT(!kind->whole || !kind->again); /* hand-overs stop for one round only */
     fanout->kind = kind;
     fanout->worker = session->worker;
@@ -41,11 +41,6 @@ struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
     return fanout;
 }
 
-static char *fanout_unsettled(const struct gf_fanout_command *fanout, uint32_t core)
-{
-    return (char *)gf_fanout_command_slot(fanout, core) + fanout->slot_stride - 1;
-}
-
 static void fanout_run(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     struct gf_timing_span span;
@@ -64,10 +59,11 @@ static void fanout_on_core(struct gf_worker *worker, struct gf_fanout *round)
         worker->handovers_stopped++;
         break;
     case GF_FANOUT_COMMAND_SETTLE:
-        *fanout_unsettled(fanout, worker->core->id) = worker->handovers_live > 0;
+        fanout->total += worker->handovers_live > 0;
         break;
     case GF_FANOUT_COMMAND_RUN:
-        fanout_run(worker, fanout);
+        if (fanout->kind->on_core)
+            fanout_run(worker, fanout);
         if (fanout->kind->whole) {
             GF_ASSERT(worker->handovers_stopped > 0);
             worker->handovers_stopped--;
@@ -84,15 +80,10 @@ static bool fanout_steps_on(struct gf_fanout_command *fanout)
 {
     if (fanout->step == GF_FANOUT_COMMAND_RUN)
         return false;
-    if (fanout->step == GF_FANOUT_COMMAND_STOP) {
+    if (fanout->step == GF_FANOUT_COMMAND_STOP)
         fanout->step = GF_FANOUT_COMMAND_SETTLE;
-        return true;
-    }
-    for (uint32_t core = 0; core < fanout->cores_count; core++) {
-        if (*fanout_unsettled(fanout, core))
-            return true;
-    }
-    fanout->step = GF_FANOUT_COMMAND_RUN;
+    else if (fanout->total == 0)
+        fanout->step = GF_FANOUT_COMMAND_RUN;
     return true;
 }
 
@@ -218,6 +209,7 @@ static void fanout_done(struct gf_worker *worker, struct gf_fanout *round)
     }
     if (fanout_steps_on(fanout) ||
         (fanout_is_read(fanout) && fanout->kind->again && fanout->kind->again(fanout))) {
+        fanout->total = 0;
         if (fanout->rest_ns > 0)
             gf_timer_start(worker->core, &fanout->rest, fanout->rest_ns);
         else
@@ -255,4 +247,47 @@ void gf_fanout_command_start(struct gf_fanout_command *fanout)
     fanout->round.done = fanout_done;
     gf_fanout_command_hold(fanout);
     gf_fanout_start(fanout->worker, &fanout->round);
+}
+
+void gf_fanout_command_run(struct gf_exec *x, const struct gf_fanout_command_kind *kind,
+                           uint64_t argument)
+{
+    struct gf_fanout_command *fanout = gf_fanout_command_create(x, kind);
+
+    fanout->argument = argument;
+    gf_fanout_command_start(fanout);
+}
+
+void gf_fanout_command_answer_total(struct gf_fanout_command *fanout, struct gf_reply *reply)
+{
+    gf_reply_int(reply, (int64_t)fanout->total);
+}
+
+struct call_fanout {
+    struct gf_fanout_command fanout; /* first */
+    void (*call)(struct gf_worker *worker);
+    const char *status;
+};
+
+static void call_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    gf_container(fanout, struct call_fanout, fanout)->call(worker);
+}
+
+static void call_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
+{
+    gf_reply_status(reply, gf_bytes_of(gf_container(fanout, struct call_fanout, fanout)->status));
+}
+
+void gf_fanout_command_call(struct gf_exec *x, void (*call)(struct gf_worker *worker),
+                            const char *status)
+{
+    static const struct gf_fanout_command_kind kind = {
+        .size = sizeof(struct call_fanout), .on_core = call_on_core, .answer = call_answer};
+    struct call_fanout *it =
+        gf_container(gf_fanout_command_create(x, &kind), struct call_fanout, fanout);
+
+    it->call = call;
+    it->status = status;
+    gf_fanout_command_start(&it->fanout);
 }

@@ -1,7 +1,8 @@
 /* A session command that runs on every core before it answers: CLIENT LIST, INFO, CONFIG SET.
  *
  *   create, start   The connection is held until the answer.
- *   on_core         Runs once on every core, this one included, and writes only to its own slot.
+ *   on_core         Runs once on every core, this one included. It writes only to its own slot,
+ *                   and adds to `total`.
  *   again           Runs at home. true starts another round, for work that is done in slices.
  *   answer          Runs at home, and merges the slots into one reply.
  *
@@ -15,15 +16,6 @@
  * worked on it. So CONFIG RESETSTAT and SLOWLOG RESET are the first entry after the reset.
  *
  * Failure: a client that disconnects gets no answer, but the command still takes effect.
- *
- *     struct count_fanout {
- *         struct gf_fanout_command fanout; // first
- *         uint64_t least;                  // arguments are copied: the words do not last
- *     };
- *     static const struct gf_fanout_command_kind count_kind = {
- *         .size = sizeof(struct count_fanout), .slot_size = sizeof(uint64_t),
- *         .on_core = count_on_core, .answer = count_answer,
- *     };
  */
 #pragma once
 
@@ -51,11 +43,11 @@ enum gf_fanout_command_step {
 
 /* The constant description of one such command. */
 struct gf_fanout_command_kind {
-    size_t size;      /* of the struct that begins with the gf_fanout_command */
+    size_t size;      /* of the struct that begins with the gf_fanout_command; 0: there is none */
     size_t slot_size; /* what each core writes */
     bool settled;     /* the answer comes when everything written until then is on the disk */
     bool whole;       /* no connection may be missed because it is between two cores */
-    void (*on_core)(struct gf_worker *worker, struct gf_fanout_command *fanout);
+    void (*on_core)(struct gf_worker *worker, struct gf_fanout_command *fanout); /* or NULL */
     bool (*again)(struct gf_fanout_command *fanout); /* or NULL: once is enough */
     /* Writes exactly one reply. NULL: the answer is OK. */
     void (*answer)(struct gf_fanout_command *fanout, struct gf_reply *reply);
@@ -71,6 +63,8 @@ struct gf_fanout_command {
     const struct gf_command *command;
     struct gf_slowlog_entry *draft; /* of its words, until the answer; owned */
     _Atomic uint64_t duration_ns;   /* of the work so far; every core adds its own */
+    uint64_t argument;              /* of gf_fanout_command_run */
+    _Atomic uint64_t total;         /* of what the cores have added in this round */
     uint32_t cores_count;
     enum gf_fanout_command_step step;
     bool reads_keys; /* set by the command: its answer tells which keys there are, or how many */
@@ -78,8 +72,7 @@ struct gf_fanout_command {
     bool discard;    /* CLIENT REPLY says: nobody wants the answer */
     bool close;      /* set by answer: hang up when the answer is sent */
     bool answered;   /* early, by gf_fanout_command_answer */
-    char *slots;     /* of all cores, each on cache lines of its own; owned, zeroed. The last byte
-                     of each: hand-overs are under way from there */
+    char *slots;     /* of all cores, each on cache lines of its own; owned, zeroed */
     size_t slot_stride;
     uint64_t rest_ns; /* set by a command that polls: the pause before its next round */
     struct gf_timer rest;
@@ -94,6 +87,17 @@ struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
 /* gf_fanout_command_start - begin the first round. The command returns without a reply. `fanout` is
  * freed after the answer. */
 void gf_fanout_command_start(struct gf_fanout_command *fanout);
+
+/* gf_fanout_command_run - create and start, for a command whose arguments fit into one number. */
+void gf_fanout_command_run(struct gf_exec *x, const struct gf_fanout_command_kind *kind,
+                           uint64_t argument);
+
+/* gf_fanout_command_call - a whole command: `call` on every core, then the constant `status`. */
+void gf_fanout_command_call(struct gf_exec *x, void (*call)(struct gf_worker *worker),
+                            const char *status);
+
+/* gf_fanout_command_answer_total - an `answer`: the total, as an integer. */
+void gf_fanout_command_answer_total(struct gf_fanout_command *fanout, struct gf_reply *reply);
 
 /* gf_fanout_command_hold, gf_fanout_command_finish - in place of gf_fanout_command_start, for a
  * command that sends messages of its own. The first holds the connection. The second answers, and

@@ -5,12 +5,6 @@
 #include "shards/execution/dispatch/fanout_command.h"
 #include "shards/worker.h"
 
-struct count {
-    struct gf_fanout_command fanout; /* first */
-    bool is_of_moves;
-    _Atomic uint64_t sum;
-};
-
 static uint64_t moves_count(struct gf_worker *worker)
 {
     static const char *const names[] = {"RENAME", "RENAMENX", "MOVE",      "SWAPDB",    "SMOVE",
@@ -25,27 +19,18 @@ static uint64_t moves_count(struct gf_worker *worker)
 
 static void count_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    struct count *count = gf_container(fanout, struct count, fanout);
+    bool is_of_moves = fanout->argument;
 
-    count->sum += count->is_of_moves ? moves_count(worker) : worker->key_counts.changes;
-}
-
-static void count_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
-{
-    gf_reply_int(reply, (int64_t)gf_container(fanout, struct count, fanout)->sum);
+    fanout->total += is_of_moves ? moves_count(worker) : worker->key_counts.changes;
 }
 
 void gf_export_count(struct gf_exec *x, struct gf_bytes subject)
 {
-    static const struct gf_fanout_command_kind kind = {
-        .size = sizeof(struct count), .on_core = count_on_core, .answer = count_answer};
-    struct gf_fanout_command *fanout;
+    static const struct gf_fanout_command_kind kind = {.on_core = count_on_core,
+                                                       .answer = gf_fanout_command_answer_total};
 
-    if (!gf_bytes_is(subject, "MOVES") && !gf_bytes_is(subject, "CHANGES")) {
+    if (gf_bytes_is(subject, "MOVES") || gf_bytes_is(subject, "CHANGES"))
+        gf_fanout_command_run(x, &kind, gf_bytes_is(subject, "MOVES"));
+    else
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
-        return;
-    }
-    fanout = gf_fanout_command_create(x, &kind);
-    gf_container(fanout, struct count, fanout)->is_of_moves = gf_bytes_is(subject, "MOVES");
-    gf_fanout_command_start(fanout);
 }

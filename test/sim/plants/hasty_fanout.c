@@ -16,12 +16,13 @@ struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
 struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
                                                    const struct gf_fanout_command_kind *kind)
 {
-    static struct gf_fanout_command_kind hasty[2]; /* of LIST, which has much to say, and of KILL */
-    struct gf_fanout_command_kind *own;
+    static struct gf_fanout_command_kind hasty[3]; /* of LIST, KILL and TRACKING */
+    struct gf_fanout_command_kind *own = hasty;
 
     if (!kind->whole)
         return fanout_create_honest(x, kind);
-    own = kind->slot_size > 2 * sizeof(uint64_t) ? &hasty[0] : &hasty[1];
+    while (own->on_core && own->on_core != kind->on_core)
+        own++;
     *own = *kind;
     own->whole = false;
     return fanout_create_honest(x, own);
