@@ -24,7 +24,7 @@ struct users_change {
 
 static void history_run(struct users_change *it)
 {
-    struct gf_bytes rest = it->shared.words[2];
+    struct gf_bytes rest = it->shared.fanout.words[2];
     struct gf_bytes verb = gf_text_cut(&rest, ' ');
     struct gf_bytes mark = gf_text_cut(&rest, ' ');
     uint64_t seen_count;
@@ -54,13 +54,13 @@ static void edit_run(struct gf_worker *keeper, struct users_change *it)
     if (gf_worker_follows(keeper))
         gf_buf_add_text(&edit->why, "only the leader can change the cluster's users");
     else if (it->action == REMOVE)
-        gf_users_edit_remove(edit, it->shared.words + 2, it->shared.words_count - 2);
+        gf_users_edit_remove(edit, it->shared.fanout.words + 2, it->shared.fanout.words_count - 2);
     else if (it->action == HISTORY)
         history_run(it);
     else if (keeper->layout.has_peers && !keeper->settings.cluster_secret_file[0])
         gf_buf_add_text(&edit->why, "with users, all nodes need the same --cluster-secret-file");
     else if (it->action == SET)
-        gf_users_edit_set(edit, it->shared.words + 2, it->shared.words_count - 2);
+        gf_users_edit_set(edit, it->shared.fanout.words + 2, it->shared.fanout.words_count - 2);
     else
         gf_users_edit_load(edit, driver);
 }

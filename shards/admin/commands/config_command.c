@@ -137,8 +137,9 @@ static void config_get(struct gf_exec *x)
 /* One "name value" of a CONFIG SET. */
 struct config_pair {
     const struct gf_option *row;
-    struct gf_bytes value; /* owned by the fanout */
+    struct gf_bytes value; /* one of the fanout's words, or in `hidden` */
     struct gf_rope *list;  /* in its place; held; or NULL */
+    char hidden[GF_PASSWORD_HIDDEN_SIZE];
 };
 
 /* What a CONFIG SET does to the listening sockets. */
@@ -223,10 +224,8 @@ static void config_set_deinit(struct gf_fanout_command *fanout)
 {
     struct config_set_fanout *set = gf_container(fanout, struct config_set_fanout, fanout);
 
-    for (uint32_t i = 0; i < set->pairs_count; i++) {
-        gf_free(GF_MEMORY_BUFFERS, (void *)set->pairs[i].value.data);
+    for (uint32_t i = 0; i < set->pairs_count; i++)
         gf_rope_release(set->pairs[i].list);
-    }
     gf_free(GF_MEMORY_OTHER, set->pairs);
     rebind_end(&set->rebind, fanout->worker->server);
 }
@@ -409,25 +408,13 @@ static bool values_are_good(struct gf_exec *x, struct rebind *rebind)
     return error == GF_OK;
 }
 
-static struct gf_bytes bytes_copy(struct gf_bytes bytes)
-{
-    char *copy = gf_alloc(GF_MEMORY_BUFFERS, bytes.size);
-
-    if (bytes.size > 0)
-        memcpy(copy, bytes.data, bytes.size);
-    return (struct gf_bytes){.data = copy, .size = bytes.size};
-}
-
 /* A cluster logs its passwords, so it keeps only their hashes. */
-static struct config_pair pair_make(const struct gf_worker *worker, const struct gf_bytes *words)
+static void pair_init(struct config_pair *pair, const struct gf_worker *worker,
+                      const struct gf_bytes *words)
 {
-    const struct gf_option *row = option_of(words[0]);
-    bool hides = worker->layout.has_peers;
-    char hidden[GF_PASSWORD_HIDDEN_SIZE];
-
-    return (struct config_pair){
-        .row = row,
-        .value = bytes_copy(hides ? gf_password_hide(row, words[1], hidden) : words[1])};
+    *pair = (struct config_pair){.row = option_of(words[0]), .value = words[1]};
+    if (worker->layout.has_peers)
+        pair->value = gf_password_hide(pair->row, words[1], pair->hidden);
 }
 
 static void log_pair(struct gf_conn *conn, const struct config_pair *pair)
@@ -532,10 +519,11 @@ static void config_set(struct gf_exec *x)
     set->rebind = rebind;
     set->is_adopted = fanout->conn->session.is_circuit;
     set->patient_until_ns = patient_until_ns(gf_session_of(x));
+    gf_fanout_command_keep_words(fanout, x);
     set->pairs_count = count;
     set->pairs = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*set->pairs));
     for (uint32_t i = 0; i < count; i++) {
-        set->pairs[i] = pair_make(fanout->worker, &x->args->words[2 + 2 * i]);
+        pair_init(&set->pairs[i], fanout->worker, &fanout->words[2 + 2 * i]);
         if (set->is_adopted)
             log_adopted(fanout->worker, &set->pairs[i]);
         else if (!is_of_source)

@@ -8,7 +8,7 @@
 
 static const char *feed_add(struct gf_destination_edit *edit)
 {
-    const struct gf_bytes *words = edit->shared.words + 1;
+    const struct gf_bytes *words = edit->shared.fanout.words + 1;
     uint32_t vacant = ~edit->old->defined & GF_ALL_FEEDS;
 
     if (gf_destinations_find_feed(edit->old, words[0]))
@@ -18,7 +18,7 @@ static const char *feed_add(struct gf_destination_edit *edit)
     if (vacant == 0)
         return "ERR there can be at most 8 feeds. Give one several prefixes or consumer groups";
     gf_destination_edit_put(edit, gf_destinations_pop(&vacant), gf_worker_seed(edit->keeper) | 1,
-                            words, edit->shared.words_count - 1);
+                            words, edit->shared.fanout.words_count - 1);
     return NULL;
 }
 
@@ -37,7 +37,8 @@ static void feed_create(struct gf_exec *x)
 
 static const char *feed_remove(struct gf_destination_edit *edit)
 {
-    const struct gf_destination *feed = gf_destinations_find_feed(edit->old, edit->shared.words[1]);
+    const struct gf_destination *feed =
+        gf_destinations_find_feed(edit->old, edit->shared.fanout.words[1]);
 
     if (!feed)
         return "ERR no such feed";

@@ -14,7 +14,6 @@
 #include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/dispatch/session.h"
 #include "shards/execution/requests/answer.h"
-#include "shards/execution/requests/words.h"
 #include "shards/execution/run/execute.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/execution/script_store/library_change.h"
@@ -25,8 +24,6 @@
 
 struct edit {
     struct gf_fanout_command fanout; /* first */
-    struct gf_bytes *words;          /* of the request; owned */
-    uint32_t words_count;
     struct gf_library_load load;
     struct gf_library_change change;
 };
@@ -69,7 +66,6 @@ static void edit_deinit(struct gf_fanout_command *fanout)
 
     gf_library_change_deinit(&edit->change);
     gf_buf_deinit(&edit->load.detail);
-    gf_free(GF_MEMORY_BUFFERS, edit->words);
 }
 
 static const struct gf_fanout_command_kind edit_kind = {
@@ -82,14 +78,14 @@ static const struct gf_fanout_command_kind edit_kind = {
 static void edit_propose(struct edit *edit)
 {
     const struct gf_library_change *change = &edit->change;
-    const struct gf_bytes *words = edit->words;
+    const struct gf_bytes *words = edit->fanout.words;
     struct gf_bytes input = edit->load.input;
     char digest[sizeof("-ffffffffffffffff")];
 
     if (change->action == GF_LIBRARY_DELETE || change->action == GF_LIBRARY_FLUSH) {
         gf_shared_propose_libraries(&edit->fanout,
                                     change->action == GF_LIBRARY_DELETE ? words[2] : GF_BYTES(""),
-                                    words, edit->words_count);
+                                    words, edit->fanout.words_count);
     } else if (edit->load.is_dump) {
         const struct gf_bytes restore[] = {words[0], words[1], input, GF_BYTES("REPLACE")};
 
@@ -118,8 +114,7 @@ static struct edit *edit_create(struct gf_exec *x, enum gf_library_action action
 {
     struct edit *edit = gf_container(gf_fanout_command_create(x, &edit_kind), struct edit, fanout);
 
-    edit->words = gf_words_copy(x->args->words, x->args->count);
-    edit->words_count = x->args->count;
+    gf_fanout_command_keep_words(&edit->fanout, x);
     gf_library_change_init(&edit->change, edit->fanout.worker, action, change_done);
     edit->change.may_repeat =
         gf_conn_sees_one_core(edit->fanout.conn) &&
@@ -186,7 +181,7 @@ static void load_start(struct gf_exec *x, enum gf_library_action action, bool is
     }
     edit = edit_create(x, action);
     edit->load = (struct gf_library_load){
-        .input = edit->words[input],
+        .input = edit->fanout.words[input],
         .is_dump = is_dump,
         .into = &edit->change.added,
         .done = load_done,
@@ -229,7 +224,7 @@ static void removal_start(struct gf_exec *x, enum gf_library_action action)
 {
     struct edit *edit = edit_create(x, action);
 
-    edit->change.name = action == GF_LIBRARY_DELETE ? edit->words[2] : GF_BYTES("");
+    edit->change.name = action == GF_LIBRARY_DELETE ? edit->fanout.words[2] : GF_BYTES("");
     gf_change_start(edit->fanout.worker, &edit->change.change);
 }
 

@@ -174,7 +174,7 @@ static void change_start(struct gf_exec *x, void (*run)(struct gf_indexes_edit *
         return;
     it = gf_container(shared, struct indexes_change, shared);
     it->run = run;
-    it->edit = edit_of(x, shared->words);
+    it->edit = edit_of(x, shared->fanout.words);
     gf_shared_edit_start(shared);
 }
 

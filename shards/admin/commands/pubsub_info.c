@@ -11,10 +11,36 @@
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/worker.h"
 
-/* Whether the subscribers of a core belong in the answer. Called on the home core. */
-static bool core_is_shown(const struct gf_fanout_command *fanout, uint32_t core)
+/* Of both kinds of question. */
+struct pubsub_fanout {
+    struct gf_fanout_command fanout; /* first; it keeps the words */
+    enum gf_subscription_kind kind;
+    bool shows_one_core;      /* the home core */
+    bool count_only;          /* NUMPAT: how many different names */
+    _Atomic uint64_t *counts; /* NUMSUB: the subscribers, by word; owned */
+};
+
+static struct pubsub_fanout *pubsub_of(struct gf_fanout_command *fanout)
 {
-    return !gf_conn_sees_one_core(fanout->conn) || core == fanout->worker->core->id;
+    return gf_container(fanout, struct pubsub_fanout, fanout);
+}
+
+static struct pubsub_fanout *pubsub_create(struct gf_exec *x,
+                                           const struct gf_fanout_command_kind *question,
+                                           enum gf_subscription_kind kind)
+{
+    struct pubsub_fanout *asked = pubsub_of(gf_fanout_command_create(x, question));
+
+    asked->kind = kind;
+    asked->shows_one_core = gf_conn_sees_one_core(asked->fanout.conn);
+    gf_fanout_command_keep_words(&asked->fanout, x);
+    return asked;
+}
+
+/* Whether the subscribers of a core belong in the answer. */
+static bool core_is_shown(const struct pubsub_fanout *asked, const struct gf_worker *worker)
+{
+    return !asked->shows_one_core || worker == asked->fanout.worker;
 }
 
 /* ---- which channels there are -------------------------------------------------------------- */
@@ -25,24 +51,18 @@ struct names_slot {
     uint64_t count;
 };
 
-struct names_fanout {
-    struct gf_fanout_command fanout; /* first */
-    enum gf_subscription_kind kind;
-    bool any;                /* every name; else those that match */
-    struct gf_bytes pattern; /* owned */
-    bool count_only;         /* NUMPAT: how many different ones */
-};
-
 static void names_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    const struct names_fanout *names = gf_container(fanout, struct names_fanout, fanout);
+    const struct pubsub_fanout *names = gf_container(fanout, struct pubsub_fanout, fanout);
     struct names_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
     const struct gf_list *list = &worker->pubsub->channels[names->kind];
 
+    if (!core_is_shown(names, worker))
+        return;
     for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
         struct gf_bytes name = gf_container(link, struct gf_channel, link)->name;
 
-        if (!names->any && !gf_bytes_match(names->pattern, name, false))
+        if (fanout->words_count > 2 && !gf_bytes_match(fanout->words[2], name, false))
             continue;
         gf_buf_add(&slot->text,
                    (struct gf_bytes){.data = (const char *)&name.size, .size = sizeof(name.size)});
@@ -78,8 +98,6 @@ static struct gf_bytes *names_merge(const struct gf_fanout_command *fanout, uint
         const struct names_slot *slot = gf_fanout_command_slot(fanout, core);
         const char *at = slot->text.data;
 
-        if (!core_is_shown(fanout, core))
-            continue;
         for (uint64_t i = 0; i < slot->count; i++) {
             struct gf_bytes *name = &names[count++];
 
@@ -99,7 +117,7 @@ static struct gf_bytes *names_merge(const struct gf_fanout_command *fanout, uint
 
 static void names_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct names_fanout *asked = gf_container(fanout, struct names_fanout, fanout);
+    const struct pubsub_fanout *asked = gf_container(fanout, struct pubsub_fanout, fanout);
     uint64_t count;
     struct gf_bytes *names = names_merge(fanout, &count);
 
@@ -115,45 +133,29 @@ static void names_answer(struct gf_fanout_command *fanout, struct gf_reply *repl
 
 static void names_deinit(struct gf_fanout_command *fanout)
 {
-    struct names_fanout *names = gf_container(fanout, struct names_fanout, fanout);
-
     for (uint32_t core = 0; core < fanout->cores_count; core++)
         gf_buf_deinit(&((struct names_slot *)gf_fanout_command_slot(fanout, core))->text);
-    gf_free(GF_MEMORY_OTHER, (void *)(uintptr_t)names->pattern.data);
 }
 
 static const struct gf_fanout_command_kind names_kind = {
-    .size = sizeof(struct names_fanout),
+    .size = sizeof(struct pubsub_fanout),
     .slot_size = sizeof(struct names_slot),
     .on_core = names_on_core,
     .answer = names_answer,
     .deinit = names_deinit,
 };
 
-static struct gf_bytes bytes_copy(struct gf_bytes bytes)
-{
-    char *copy = gf_alloc(GF_MEMORY_OTHER, bytes.size + 1);
-
-    if (bytes.size > 0)
-        memcpy(copy, bytes.data, bytes.size);
-    return (struct gf_bytes){.data = copy, .size = bytes.size};
-}
-
 static void gather_names(struct gf_exec *x, enum gf_subscription_kind kind, bool count_only)
 {
-    struct names_fanout *names;
+    struct pubsub_fanout *names;
 
     if (x->args->count > 3) {
         gf_reply_error_format(x->reply, GF_MSG_SUBCOMMAND_WORDS, x->args->words[1],
                               GF_BYTES("PUBSUB"));
         return;
     }
-    names = gf_container(gf_fanout_command_create(x, &names_kind), struct names_fanout, fanout);
-    names->kind = kind;
+    names = pubsub_create(x, &names_kind, kind);
     names->count_only = count_only;
-    names->any = x->args->count < 3;
-    if (!names->any)
-        names->pattern = bytes_copy(x->args->words[2]);
     gf_fanout_command_start(&names->fanout);
 }
 
@@ -175,56 +177,36 @@ static void pubsub_numpat(struct gf_exec *x)
 
 /* ---- how many listen ----------------------------------------------------------------------- */
 
-/* How many subscribers each of some channels has. */
-struct counts_fanout {
-    struct gf_fanout_command fanout; /* first */
-    enum gf_subscription_kind kind;
-    struct gf_bytes *names; /* owned, with their bytes */
-    uint32_t names_count;
-    uint64_t **counts; /* by core, then name; owned; each written by its core */
-};
-
 static void counts_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    const struct counts_fanout *asked = gf_container(fanout, struct counts_fanout, fanout);
-    uint64_t *counts = asked->counts[worker->core->id];
+    const struct pubsub_fanout *asked = pubsub_of(fanout);
 
-    for (uint32_t i = 0; i < asked->names_count; i++) {
-        const struct gf_channel *channel = gf_pubsub_find(worker, asked->kind, asked->names[i]);
+    if (!core_is_shown(asked, worker))
+        return;
+    for (uint32_t i = 2; i < fanout->words_count; i++) {
+        const struct gf_channel *channel = gf_pubsub_find(worker, asked->kind, fanout->words[i]);
 
-        counts[i] = channel ? channel->count : 0;
+        if (channel)
+            asked->counts[i] += channel->count;
     }
 }
 
 static void counts_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct counts_fanout *asked = gf_container(fanout, struct counts_fanout, fanout);
-
-    gf_reply_array(reply, 2 * (uint64_t)asked->names_count);
-    for (uint32_t i = 0; i < asked->names_count; i++) {
-        uint64_t count = 0;
-
-        for (uint32_t core = 0; core < fanout->cores_count; core++)
-            count += core_is_shown(fanout, core) ? asked->counts[core][i] : 0;
-        gf_reply_bulk(reply, asked->names[i]);
-        gf_reply_int(reply, (int64_t)count);
+    gf_reply_array(reply, 2 * (uint64_t)(fanout->words_count - 2));
+    for (uint32_t i = 2; i < fanout->words_count; i++) {
+        gf_reply_bulk(reply, fanout->words[i]);
+        gf_reply_int(reply, (int64_t)pubsub_of(fanout)->counts[i]);
     }
 }
 
 static void counts_deinit(struct gf_fanout_command *fanout)
 {
-    struct counts_fanout *asked = gf_container(fanout, struct counts_fanout, fanout);
-
-    for (uint32_t core = 0; core < fanout->cores_count; core++)
-        gf_free(GF_MEMORY_OTHER, asked->counts[core]);
-    for (uint32_t i = 0; i < asked->names_count; i++)
-        gf_free(GF_MEMORY_OTHER, (void *)(uintptr_t)asked->names[i].data);
-    gf_free(GF_MEMORY_OTHER, asked->counts);
-    gf_free(GF_MEMORY_OTHER, asked->names);
+    gf_free(GF_MEMORY_OTHER, (void *)pubsub_of(fanout)->counts);
 }
 
 static const struct gf_fanout_command_kind counts_kind = {
-    .size = sizeof(struct counts_fanout),
+    .size = sizeof(struct pubsub_fanout),
     .on_core = counts_on_core,
     .answer = counts_answer,
     .deinit = counts_deinit,
@@ -232,18 +214,9 @@ static const struct gf_fanout_command_kind counts_kind = {
 
 static void gather_counts(struct gf_exec *x, enum gf_subscription_kind kind)
 {
-    struct counts_fanout *asked =
-        gf_container(gf_fanout_command_create(x, &counts_kind), struct counts_fanout, fanout);
-    uint32_t count = x->args->count - 2;
+    struct pubsub_fanout *asked = pubsub_create(x, &counts_kind, kind);
 
-    asked->kind = kind;
-    asked->names_count = count;
-    asked->names = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(*asked->names));
-    for (uint32_t i = 0; i < count; i++)
-        asked->names[i] = bytes_copy(x->args->words[i + 2]);
-    asked->counts = gf_alloc(GF_MEMORY_OTHER, asked->fanout.cores_count * sizeof(*asked->counts));
-    for (uint32_t core = 0; core < asked->fanout.cores_count; core++)
-        asked->counts[core] = gf_alloc_zero(GF_MEMORY_OTHER, (count + 1) * sizeof(uint64_t));
+    asked->counts = gf_alloc_zero(GF_MEMORY_OTHER, x->args->count * sizeof(*asked->counts));
     gf_fanout_command_start(&asked->fanout);
 }
 

@@ -12,7 +12,6 @@
 #include "shards/base/settings/splice.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/execution/dispatch/session.h"
-#include "shards/execution/requests/words.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -215,8 +214,7 @@ struct gf_shared_edit *gf_shared_edit_create(struct gf_exec *x,
     GF_ASSERT(kind->fanout.size >= sizeof(*edit));
     edit = gf_container(gf_fanout_command_create(x, &kind->fanout), struct gf_shared_edit, fanout);
     edit->kind = kind;
-    edit->words = gf_words_copy(x->args->words, x->args->count);
-    edit->words_count = x->args->count;
+    gf_fanout_command_keep_words(&edit->fanout, x);
     edit->set[edit->set_count++] = GF_BYTES("CONFIG");
     edit->set[edit->set_count++] = GF_BYTES("SET");
     return edit;
@@ -234,7 +232,6 @@ void gf_shared_edit_start(struct gf_shared_edit *edit)
 
 void gf_shared_edit_deinit(struct gf_shared_edit *edit)
 {
-    gf_free(GF_MEMORY_BUFFERS, edit->words);
     gf_buf_deinit(&edit->patch);
 }
 

@@ -66,11 +66,9 @@ struct gf_shared_edit_kind {
 
 /* The first member of the command's own struct. */
 struct gf_shared_edit {
-    struct gf_fanout_command fanout; /* first */
+    struct gf_fanout_command fanout; /* first; it keeps the words */
     const struct gf_shared_edit_kind *kind;
     struct gf_change change;
-    struct gf_bytes *words; /* of the request; owned */
-    uint32_t words_count;
     struct gf_bytes set[2 + 2 * GF_SHARED_EDIT_OPTIONS_MAX]; /* a CONFIG SET of the new values */
     uint32_t set_count;
     struct gf_rope *list; /* in the place of the first value; or NULL */

@@ -2,7 +2,6 @@
 #include "core/text.h"
 #include "shards/admin/commands/destination_edit.h"
 #include "shards/execution/dispatch/session.h"
-#include "shards/execution/requests/words.h"
 #include "shards/services/courier/site_link.h"
 #include "shards/storage/hints/hints.h"
 #include "shards/storage/hints/linked_key.h"
@@ -15,8 +14,7 @@
 struct site_call {
     struct gf_fanout_command fanout; /* first */
     struct gf_courier courier;
-    struct gf_bytes *words; /* the arguments of SITE.LINK; owned. NULL: it is SITE.WAIT */
-    uint32_t words_count;
+    bool links; /* it is SITE.LINK, and not SITE.WAIT */
     uint64_t end_ns;
     bool has_succeeded;
 };
@@ -32,9 +30,11 @@ static bool call_is_wanted(const struct gf_courier *courier)
 static void call_run(struct gf_courier *courier)
 {
     struct site_call *call = gf_container(courier, struct site_call, courier);
+    const struct gf_fanout_command *fanout = &call->fanout;
 
-    call->has_succeeded = call->words ? gf_site_link_open(courier, call->words, call->words_count)
-                                      : gf_site_link_await(courier);
+    call->has_succeeded =
+        call->links ? gf_site_link_open(courier, fanout->words + 1, fanout->words_count - 1)
+                    : gf_site_link_await(courier);
 }
 
 static void call_ended(struct gf_timer *timer)
@@ -48,24 +48,19 @@ static void call_answer(struct gf_fanout_command *fanout, struct gf_reply *reply
     struct gf_bytes error = gf_bytes_of(call->courier.error);
 
     (void)gf_text_take(&error, "ERR "); /* of a command that the courier has run */
-    if (error.size > 0 || (call->words && !call->has_succeeded))
+    if (error.size > 0 || (call->links && !call->has_succeeded))
         gf_linked_key_reply_refusal(reply, error.data);
-    else if (call->words)
+    else if (call->links)
         gf_reply_ok(reply);
     else
         gf_reply_int(reply, call->has_succeeded);
 }
 
-static void call_deinit(struct gf_fanout_command *fanout)
-{
-    gf_free(GF_MEMORY_BUFFERS, gf_container(fanout, struct site_call, fanout)->words);
-}
-
 /* The courier begins in the core's next turn. */
 static struct site_call *call_start(struct gf_exec *x)
 {
-    static const struct gf_fanout_command_kind kind = {
-        .size = sizeof(struct site_call), .answer = call_answer, .deinit = call_deinit};
+    static const struct gf_fanout_command_kind kind = {.size = sizeof(struct site_call),
+                                                       .answer = call_answer};
     struct site_call *call =
         gf_container(gf_fanout_command_create(x, &kind), struct site_call, fanout);
 
@@ -91,8 +86,8 @@ static void site_link(struct gf_exec *x)
     if (!gf_destination_edit_permits(x, &site))
         return;
     call = call_start(x);
-    call->words_count = x->args->count - 1;
-    call->words = gf_words_copy(x->args->words + 1, call->words_count);
+    call->links = true;
+    gf_fanout_command_keep_words(&call->fanout, x);
 }
 
 static void site_wait(struct gf_exec *x)
@@ -111,8 +106,8 @@ static void site_wait(struct gf_exec *x)
 
 static const char *site_add(struct gf_destination_edit *edit)
 {
-    const struct gf_bytes *words = edit->shared.words;
-    uint32_t count = edit->shared.words_count;
+    const struct gf_bytes *words = edit->shared.fanout.words;
+    uint32_t count = edit->shared.fanout.words_count;
     struct gf_destination site;
     const char *error =
         gf_destination_parse_site(words + STORE_HEAD_WORDS, count - STORE_HEAD_WORDS, &site);

@@ -8,6 +8,7 @@
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/dispatch/session.h"
 #include "shards/execution/requests/answer.h"
+#include "shards/execution/requests/words.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -39,6 +40,12 @@ struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
         memset(fanout->slots, 0, fanout->cores_count * stride);
     }
     return fanout;
+}
+
+void gf_fanout_command_keep_words(struct gf_fanout_command *fanout, const struct gf_exec *x)
+{
+    fanout->words = gf_words_copy(x->args->words, x->args->count);
+    fanout->words_count = x->args->count;
 }
 
 static void fanout_run(struct gf_worker *worker, struct gf_fanout_command *fanout)
@@ -152,6 +159,7 @@ void gf_fanout_command_finish(struct gf_fanout_command *fanout)
         fanout_end(fanout);
     if (fanout->kind->deinit)
         fanout->kind->deinit(fanout);
+    gf_free(GF_MEMORY_BUFFERS, fanout->words);
     gf_free(GF_MEMORY_OTHER, fanout->slots);
     gf_free(GF_MEMORY_OTHER, fanout);
     gf_conn_unpin(conn);

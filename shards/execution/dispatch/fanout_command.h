@@ -63,8 +63,10 @@ struct gf_fanout_command {
     const struct gf_command *command;
     struct gf_slowlog_entry *draft; /* of its words, until the answer; owned */
     _Atomic uint64_t duration_ns;   /* of the work so far; every core adds its own */
-    uint64_t argument;              /* of gf_fanout_command_run */
-    _Atomic uint64_t total;         /* of what the cores have added in this round */
+    struct gf_bytes *words;         /* after gf_fanout_command_keep_words; owned */
+    uint32_t words_count;
+    uint64_t argument;      /* of gf_fanout_command_run */
+    _Atomic uint64_t total; /* of what the cores have added in this round */
     uint32_t cores_count;
     enum gf_fanout_command_step step;
     bool reads_keys; /* set by the command: its answer tells which keys there are, or how many */
@@ -83,6 +85,9 @@ struct gf_fanout_command {
  * to a session command. */
 struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
                                                    const struct gf_fanout_command_kind *kind);
+
+/* gf_fanout_command_keep_words - copy the words of `x`, which do not last. */
+void gf_fanout_command_keep_words(struct gf_fanout_command *fanout, const struct gf_exec *x);
 
 /* gf_fanout_command_start - begin the first round. The command returns without a reply. `fanout` is
  * freed after the answer. */
