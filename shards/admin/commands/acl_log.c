@@ -1,5 +1,4 @@
 /* ACL LOG: the denials of all cores, merged into one list. */
-#include "core/alloc.h"
 #include "shards/admin/commands/acl_command.h"
 #include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/dispatch/session.h"
@@ -7,34 +6,17 @@
 
 #define SHOWN_COUNT 10 /* when nothing else is asked for */
 
-/* A copy of one core's entries, the latest first. */
-struct log_slot {
-    struct gf_denial_entry *entries; /* owned */
-    uint64_t count;
-};
-
+/* The latest entry comes first, as in a core's list. */
 static void log_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    struct log_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
     const struct gf_list *list = &worker->denials.entries;
 
-    slot->entries = gf_alloc(GF_MEMORY_OTHER, worker->denials.count * sizeof(*slot->entries));
-    for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link))
-        slot->entries[slot->count++] = *gf_container(link, struct gf_denial_entry, link);
-}
+    for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
+        const struct gf_denial_entry *entry = gf_container(link, struct gf_denial_entry, link);
 
-static const struct gf_denial_entry *oldest_pop(struct gf_fanout_command *fanout)
-{
-    struct log_slot *best = NULL;
-
-    for (uint32_t core = 0; core < fanout->cores_count; core++) {
-        struct log_slot *slot = gf_fanout_command_slot(fanout, core);
-
-        if (slot->count > 0 && (!best || slot->entries[slot->count - 1].updated_us <
-                                             best->entries[best->count - 1].updated_us))
-            best = slot;
+        gf_fanout_command_add_row(fanout, worker, UINT64_MAX - entry->updated_us,
+                                  (struct gf_bytes){(const char *)entry, sizeof(*entry)});
     }
-    return best ? &best->entries[--best->count] : NULL;
 }
 
 static void reply_text(struct gf_reply *reply, const char *name, const char *text)
@@ -79,12 +61,13 @@ static void reply_entry(struct gf_reply *reply, const struct gf_denial_entry *en
 
 static void log_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct gf_denial_entry *entry;
+    size_t count;
+    const struct gf_fanout_row *rows = gf_fanout_command_rows(fanout, &count);
     struct gf_denials all;
 
     gf_denials_init(&all);
-    while ((entry = oldest_pop(fanout)))
-        (void)gf_denials_add(&all, entry); /* it has its id */
+    while (count > 0)
+        (void)gf_denials_add(&all, (const void *)rows[--count].bytes.data); /* it has its id */
     gf_denials_trim(&all, fanout->worker->settings.acllog_max_len);
     gf_denials_trim(&all, fanout->argument);
     gf_reply_array(reply, all.count);
@@ -95,18 +78,10 @@ static void log_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
     gf_denials_trim(&all, 0);
 }
 
-static void log_deinit(struct gf_fanout_command *fanout)
-{
-    for (uint32_t core = 0; core < fanout->cores_count; core++)
-        gf_free(GF_MEMORY_OTHER,
-                ((struct log_slot *)gf_fanout_command_slot(fanout, core))->entries);
-}
-
 static const struct gf_fanout_command_kind log_kind = {
-    .slot_size = sizeof(struct log_slot),
+    .has_rows = true,
     .on_core = log_on_core,
     .answer = log_answer,
-    .deinit = log_deinit,
 };
 
 static void log_reset(struct gf_worker *worker)

@@ -4,12 +4,10 @@
  * connection that moved meanwhile may have two lines; one of them is dropped.
  */
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "core/alloc.h"
-#include "core/assert.h"
 #include "core/buf.h"
 #include "core/core.h"
+#include "core/text.h"
 #include "modules/registry.h"
 #include "shards/admin/commands/client_command.h"
 #include "shards/admin/commands/client_filter.h"
@@ -123,19 +121,6 @@ static void client_info(struct gf_exec *x)
     gf_buf_deinit(&text);
 }
 
-/* One connection's line in a core's text. */
-struct list_row {
-    uint64_t id;
-    struct gf_bytes line; /* while the text grows: data is unused, size is known */
-};
-
-/* What one core says. */
-struct list_slot {
-    struct gf_buf text;
-    struct list_row *rows; /* owned */
-    uint32_t rows_count;
-};
-
 struct list_fanout {
     struct gf_fanout_command fanout; /* first */
     struct gf_client_filter *filter; /* owned */
@@ -144,78 +129,43 @@ struct list_fanout {
 static void list_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     struct list_fanout *list = gf_container(fanout, struct list_fanout, fanout);
-    struct list_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
-    uint32_t conns_count = atomic_load_explicit(&worker->conns_count, memory_order_relaxed);
+    struct gf_buf line = {0};
 
-    slot->rows = gf_alloc(GF_MEMORY_OTHER, conns_count * sizeof(*slot->rows));
     for (; link; link = gf_list_next(&worker->conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
-        size_t start = slot->text.size;
 
         if (!gf_client_filter_matches(list->filter, conn))
             continue;
-        GF_ASSERT(slot->rows_count < conns_count);
-        gf_client_describe(&slot->text, conn);
-        slot->rows[slot->rows_count++] =
-            (struct list_row){.id = conn->session.id, .line.size = slot->text.size - start};
+        line.size = 0;
+        gf_client_describe(&line, conn);
+        gf_fanout_command_add_row(fanout, worker, conn->session.id, gf_buf_bytes(&line));
     }
-}
-
-static int row_compare(const void *a, const void *b)
-{
-    uint64_t left = ((const struct list_row *)a)->id;
-    uint64_t right = ((const struct list_row *)b)->id;
-
-    return left < right ? -1 : left > right;
+    gf_buf_deinit(&line);
 }
 
 static void list_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
     struct gf_buf text = {0};
-    struct list_row *rows;
-    uint32_t count = 0;
-    uint32_t row = 0;
+    size_t count;
+    const struct gf_fanout_row *rows = gf_fanout_command_rows(fanout, &count);
 
-    for (uint32_t core = 0; core < fanout->cores_count; core++)
-        count += ((struct list_slot *)gf_fanout_command_slot(fanout, core))->rows_count;
-    rows = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*rows));
-    for (uint32_t core = 0; core < fanout->cores_count; core++) {
-        struct list_slot *slot = gf_fanout_command_slot(fanout, core);
-        const char *line = slot->text.data;
-
-        for (uint32_t i = 0; i < slot->rows_count; i++) {
-            rows[row] = slot->rows[i];
-            rows[row].line.data = line;
-            line += rows[row++].line.size;
-        }
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || rows[i].rank != rows[i - 1].rank)
+            gf_buf_add(&text, rows[i].bytes);
     }
-    qsort(rows, count, sizeof(*rows), row_compare);
-    for (uint32_t i = 0; i < count; i++) {
-        if (i == 0 || rows[i].id != rows[i - 1].id)
-            gf_buf_add(&text, rows[i].line);
-    }
-    gf_free(GF_MEMORY_OTHER, rows);
-    gf_reply_verbatim(reply, "txt", (struct gf_bytes){.data = text.data, .size = text.size});
+    gf_reply_verbatim(reply, "txt", gf_buf_bytes(&text));
     gf_buf_deinit(&text);
 }
 
 static void list_deinit(struct gf_fanout_command *fanout)
 {
-    struct list_fanout *list = gf_container(fanout, struct list_fanout, fanout);
-
-    for (uint32_t core = 0; core < fanout->cores_count; core++) {
-        struct list_slot *slot = gf_fanout_command_slot(fanout, core);
-
-        gf_buf_deinit(&slot->text);
-        gf_free(GF_MEMORY_OTHER, slot->rows);
-    }
-    gf_client_filter_destroy(list->filter);
+    gf_client_filter_destroy(gf_container(fanout, struct list_fanout, fanout)->filter);
 }
 
 static const struct gf_fanout_command_kind list_kind = {
     .size = sizeof(struct list_fanout),
-    .slot_size = sizeof(struct list_slot),
+    .has_rows = true,
     .whole = true,
     .on_core = list_on_core,
     .answer = list_answer,

@@ -1,6 +1,5 @@
 /* PUBSUB: the channels and subscribers of all cores. A core's own port shows only that core's. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "core/alloc.h"
 #include "core/core.h"
@@ -45,104 +44,53 @@ static bool core_is_shown(const struct pubsub_fanout *asked, const struct gf_wor
 
 /* ---- which channels there are -------------------------------------------------------------- */
 
-/* The names of one core's channels, as sizes and bytes. */
-struct names_slot {
-    struct gf_buf text;
-    uint64_t count;
-};
-
 static void names_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    const struct pubsub_fanout *names = gf_container(fanout, struct pubsub_fanout, fanout);
-    struct names_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
-    const struct gf_list *list = &worker->pubsub->channels[names->kind];
+    const struct gf_list *list = &worker->pubsub->channels[pubsub_of(fanout)->kind];
 
-    if (!core_is_shown(names, worker))
+    if (!core_is_shown(pubsub_of(fanout), worker))
         return;
     for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
         struct gf_bytes name = gf_container(link, struct gf_channel, link)->name;
 
-        if (fanout->words_count > 2 && !gf_bytes_match(fanout->words[2], name, false))
-            continue;
-        gf_buf_add(&slot->text,
-                   (struct gf_bytes){.data = (const char *)&name.size, .size = sizeof(name.size)});
-        gf_buf_add(&slot->text, name);
-        slot->count++;
+        if (fanout->words_count == 2 || gf_bytes_match(fanout->words[2], name, false))
+            gf_fanout_command_add_row(fanout, worker, 0, name);
     }
 }
 
 static int name_compare(const void *a, const void *b)
 {
-    const struct gf_bytes *left = a;
-    const struct gf_bytes *right = b;
-    size_t size = left->size < right->size ? left->size : right->size;
-    int order = size > 0 ? memcmp(left->data, right->data, size) : 0;
+    const struct gf_fanout_row *left = a, *right = b;
 
-    if (order != 0)
-        return order;
-    return (left->size > right->size) - (left->size < right->size);
+    return gf_bytes_compare(left->bytes, right->bytes);
 }
 
-/* The names of all cores in order, each once. gf_alloc'd. */
-static struct gf_bytes *names_merge(const struct gf_fanout_command *fanout, uint64_t *ret_count)
-{
-    struct gf_bytes *names;
-    uint64_t count = 0;
-    uint64_t kept = 0;
-
-    for (uint32_t core = 0; core < fanout->cores_count; core++)
-        count += ((const struct names_slot *)gf_fanout_command_slot(fanout, core))->count;
-    names = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(*names));
-    count = 0;
-    for (uint32_t core = 0; core < fanout->cores_count; core++) {
-        const struct names_slot *slot = gf_fanout_command_slot(fanout, core);
-        const char *at = slot->text.data;
-
-        for (uint64_t i = 0; i < slot->count; i++) {
-            struct gf_bytes *name = &names[count++];
-
-            memcpy(&name->size, at, sizeof(name->size));
-            name->data = at + sizeof(name->size);
-            at = name->data + name->size;
-        }
-    }
-    qsort(names, count, sizeof(*names), name_compare);
-    for (uint64_t i = 0; i < count; i++) {
-        if (kept == 0 || !gf_bytes_equal(names[kept - 1], names[i]))
-            names[kept++] = names[i];
-    }
-    *ret_count = kept;
-    return names;
-}
-
+/* The names of all cores in order, each once. */
 static void names_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct pubsub_fanout *asked = gf_container(fanout, struct pubsub_fanout, fanout);
-    uint64_t count;
-    struct gf_bytes *names = names_merge(fanout, &count);
+    size_t count, kept = 0;
+    struct gf_fanout_row *names = gf_fanout_command_rows(fanout, &count);
 
-    if (asked->count_only) {
-        gf_reply_int(reply, (int64_t)count);
-    } else {
-        gf_reply_array(reply, count);
-        for (uint64_t i = 0; i < count; i++)
-            gf_reply_bulk(reply, names[i]);
+    if (count > 1)
+        qsort(names, count, sizeof(*names), name_compare);
+    for (size_t i = 0; i < count; i++) {
+        if (kept == 0 || !gf_bytes_equal(names[kept - 1].bytes, names[i].bytes))
+            names[kept++] = names[i];
     }
-    gf_free(GF_MEMORY_OTHER, names);
-}
-
-static void names_deinit(struct gf_fanout_command *fanout)
-{
-    for (uint32_t core = 0; core < fanout->cores_count; core++)
-        gf_buf_deinit(&((struct names_slot *)gf_fanout_command_slot(fanout, core))->text);
+    if (pubsub_of(fanout)->count_only) {
+        gf_reply_int(reply, (int64_t)kept);
+        return;
+    }
+    gf_reply_array(reply, kept);
+    for (size_t i = 0; i < kept; i++)
+        gf_reply_bulk(reply, names[i].bytes);
 }
 
 static const struct gf_fanout_command_kind names_kind = {
     .size = sizeof(struct pubsub_fanout),
-    .slot_size = sizeof(struct names_slot),
+    .has_rows = true,
     .on_core = names_on_core,
     .answer = names_answer,
-    .deinit = names_deinit,
 };
 
 static void gather_names(struct gf_exec *x, enum gf_subscription_kind kind, bool count_only)

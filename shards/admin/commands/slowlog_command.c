@@ -1,7 +1,4 @@
 /* SLOWLOG and COMMANDLOG: the slow or large commands of all cores, newest first. */
-#include <stdlib.h>
-
-#include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/command/command.h"
 #include "shards/execution/clients/slow_event.h"
@@ -50,23 +47,19 @@ static void cores_ask(struct gf_exec *x, const struct gf_fanout_command_kind *wh
 
 /* ---- GET ------------------------------------------------------------------------------------ */
 
-/* Copies of one core's newest entries. */
-struct get_slot {
-    struct gf_slowlog_entry **entries; /* owned, as are what they point to */
-    uint32_t count;
-};
-
+/* Ids rise with time, whatever core gave them out. So the newest entry gets the lowest rank. */
 static void get_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    const struct log_fanout *get = gf_container(fanout, struct log_fanout, fanout);
-    const struct gf_slowlog *log = log_of(worker, fanout);
-    struct get_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
-    struct gf_link *link = gf_list_peek_front(&log->entries);
+    const struct gf_list *entries = &log_of(worker, fanout)->entries;
+    uint64_t left = gf_container(fanout, struct log_fanout, fanout)->count;
 
-    slot->entries = gf_alloc(GF_MEMORY_OTHER, log->count * sizeof(struct gf_slowlog_entry *));
-    for (; link && slot->count < get->count; link = gf_list_next(&log->entries, link))
-        slot->entries[slot->count++] =
-            gf_slowlog_copy(gf_container(link, struct gf_slowlog_entry, link));
+    for (struct gf_link *link = gf_list_peek_front(entries); link && left > 0;
+         link = gf_list_next(entries, link), left--) {
+        const struct gf_slowlog_entry *entry = gf_container(link, struct gf_slowlog_entry, link);
+
+        gf_fanout_command_add_row(fanout, worker, UINT64_MAX - entry->id,
+                                  (struct gf_bytes){(const char *)entry, entry->size});
+    }
 }
 
 static void reply_entry(struct gf_reply *reply, const struct gf_slowlog_entry *entry)
@@ -84,64 +77,24 @@ static void reply_entry(struct gf_reply *reply, const struct gf_slowlog_entry *e
     gf_reply_bulk(reply, gf_slowlog_name(entry));
 }
 
-/* Ids rise with time, whatever core gave them out. */
-static int newer_first(const void *a, const void *b)
-{
-    const struct gf_slowlog_entry *const *x = a;
-    const struct gf_slowlog_entry *const *y = b;
-
-    return (*x)->id < (*y)->id ? 1 : -1;
-}
-
-static uint32_t entries_of_all(const struct gf_fanout_command *fanout,
-                               const struct gf_slowlog_entry **ret_all)
-{
-    uint32_t count = 0;
-
-    for (uint32_t core = 0; core < fanout->cores_count; core++) {
-        const struct get_slot *slot = gf_fanout_command_slot(fanout, core);
-
-        for (uint32_t i = 0; ret_all && i < slot->count; i++)
-            ret_all[count + i] = slot->entries[i];
-        count += slot->count;
-    }
-    return count;
-}
-
 static void get_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
     const struct log_fanout *get = gf_container(fanout, struct log_fanout, fanout);
-    uint32_t count = entries_of_all(fanout, NULL);
-    const struct gf_slowlog_entry **all = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*all));
+    size_t count;
+    const struct gf_fanout_row *rows = gf_fanout_command_rows(fanout, &count);
 
-    (void)entries_of_all(fanout, all);
-    if (count > 1)
-        qsort(all, count, sizeof(*all), newer_first);
     if (count > get->count)
-        count = (uint32_t)get->count;
+        count = get->count;
     gf_reply_array(reply, count);
-    for (uint32_t i = 0; i < count; i++)
-        reply_entry(reply, all[i]);
-    gf_free(GF_MEMORY_OTHER, all);
-}
-
-static void get_deinit(struct gf_fanout_command *fanout)
-{
-    for (uint32_t core = 0; core < fanout->cores_count; core++) {
-        struct get_slot *slot = gf_fanout_command_slot(fanout, core);
-
-        for (uint32_t i = 0; i < slot->count; i++)
-            gf_free(GF_MEMORY_OTHER, slot->entries[i]);
-        gf_free(GF_MEMORY_OTHER, slot->entries);
-    }
+    for (size_t i = 0; i < count; i++)
+        reply_entry(reply, (const void *)rows[i].bytes.data);
 }
 
 static const struct gf_fanout_command_kind get_kind = {
     .size = sizeof(struct log_fanout),
-    .slot_size = sizeof(struct get_slot),
+    .has_rows = true,
     .on_core = get_on_core,
     .answer = get_answer,
-    .deinit = get_deinit,
 };
 
 static void log_get(struct gf_exec *x)

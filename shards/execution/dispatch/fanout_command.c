@@ -1,9 +1,12 @@
 /* The rounds and the answer of a command that runs on every core. See fanout_command.h. */
 #include "shards/execution/dispatch/fanout_command.h"
 
+#include <stdlib.h>
+
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/text.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/dispatch/session.h"
@@ -18,7 +21,8 @@ struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
     struct gf_session_exec *session = gf_session_of(x);
     size_t size = kind->size ?: sizeof(struct gf_fanout_command);
     struct gf_fanout_command *fanout = gf_alloc_zero(GF_MEMORY_OTHER, size);
-    size_t stride = (kind->slot_size + GF_CACHE_LINE - 1) / GF_CACHE_LINE * GF_CACHE_LINE;
+    size_t slot_size = kind->has_rows ? sizeof(struct gf_buf) : kind->slot_size;
+    size_t stride = (slot_size + GF_CACHE_LINE - 1) / GF_CACHE_LINE * GF_CACHE_LINE;
 
     GF_ASSERT(size >= sizeof(*fanout));
     GF_ASSERT(!kind->whole || !kind->again); /* hand-overs stop for one round only */
@@ -159,6 +163,9 @@ void gf_fanout_command_finish(struct gf_fanout_command *fanout)
         fanout_end(fanout);
     if (fanout->kind->deinit)
         fanout->kind->deinit(fanout);
+    for (uint32_t core = 0; fanout->kind->has_rows && core < fanout->cores_count; core++)
+        gf_buf_deinit(gf_fanout_command_slot(fanout, core));
+    gf_buf_deinit(&fanout->rows);
     gf_free(GF_MEMORY_BUFFERS, fanout->words);
     gf_free(GF_MEMORY_OTHER, fanout->slots);
     gf_free(GF_MEMORY_OTHER, fanout);
@@ -256,6 +263,59 @@ void gf_fanout_command_start(struct gf_fanout_command *fanout)
     gf_fanout_command_hold(fanout);
     gf_fanout_start(fanout->worker, &fanout->round);
 }
+
+/* ---- rows ---------------------------------------------------------------------------------- */
+
+/* In a core's buffer, each row is followed by its bytes, and by padding of this size. */
+static size_t row_padding(const struct gf_fanout_row *row)
+{
+    return -row->bytes.size % _Alignof(struct gf_fanout_row);
+}
+
+void gf_fanout_command_add_row(struct gf_fanout_command *fanout, const struct gf_worker *worker,
+                               uint64_t rank, struct gf_bytes bytes)
+{
+    static const char zeros[_Alignof(struct gf_fanout_row)];
+    struct gf_buf *own = gf_fanout_command_slot(fanout, worker->core->id);
+    struct gf_fanout_row row = {.rank = rank, .bytes.size = bytes.size};
+
+    gf_buf_add(own, (struct gf_bytes){(const char *)&row, sizeof(row)});
+    gf_buf_add(own, bytes);
+    gf_buf_add(own, (struct gf_bytes){zeros, row_padding(&row)});
+}
+
+static int row_compare(const void *a, const void *b)
+{
+    const struct gf_fanout_row *left = a, *right = b;
+
+    if (left->rank != right->rank)
+        return left->rank < right->rank ? -1 : 1;
+    return (left->index > right->index) - (left->index < right->index);
+}
+
+struct gf_fanout_row *gf_fanout_command_rows(struct gf_fanout_command *fanout, size_t *ret_count)
+{
+    struct gf_fanout_row row;
+    size_t count = 0;
+
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        struct gf_bytes rest = gf_buf_bytes(gf_fanout_command_slot(fanout, core));
+
+        while (rest.size > 0) {
+            memcpy(&row, rest.data, sizeof(row));
+            row.bytes.data = rest.data + sizeof(row);
+            row.index = count++;
+            gf_buf_add(&fanout->rows, (struct gf_bytes){(const char *)&row, sizeof(row)});
+            rest = gf_text_skip(rest, sizeof(row) + row.bytes.size + row_padding(&row));
+        }
+    }
+    if (count > 1)
+        qsort(fanout->rows.data, count, sizeof(row), row_compare);
+    *ret_count = count;
+    return (void *)fanout->rows.data;
+}
+
+/* ---- simple commands ----------------------------------------------------------------------- */
 
 void gf_fanout_command_run(struct gf_exec *x, const struct gf_fanout_command_kind *kind,
                            uint64_t argument)

@@ -6,6 +6,8 @@
  *   again           Runs at home. true starts another round, for work that is done in slices.
  *   answer          Runs at home, and merges the slots into one reply.
  *
+ * With `has_rows`, each core adds rows in place of a slot, and the answer reads them as one list.
+ *
  * With `whole`, on_core sees every connection of the node. Hand-overs stop first, and those under
  * way arrive. Each core allows them again after its on_core, so a connection may be seen twice.
  *
@@ -23,6 +25,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/buf.h"
 #include "shards/execution/transactions/partition_task.h"
 #include "shards/storage/log/fanout.h"
 
@@ -45,6 +48,7 @@ enum gf_fanout_command_step {
 struct gf_fanout_command_kind {
     size_t size;      /* of the struct that begins with the gf_fanout_command; 0: there is none */
     size_t slot_size; /* what each core writes */
+    bool has_rows;    /* the slots hold the rows of gf_fanout_command_add_row */
     bool settled;     /* the answer comes when everything written until then is on the disk */
     bool whole;       /* no connection may be missed because it is between two cores */
     void (*on_core)(struct gf_worker *worker, struct gf_fanout_command *fanout); /* or NULL */
@@ -53,6 +57,13 @@ struct gf_fanout_command_kind {
     void (*answer)(struct gf_fanout_command *fanout, struct gf_reply *reply);
     /* Frees what `fanout` and its slots own, after the answer; answered or not. Or NULL. */
     void (*deinit)(struct gf_fanout_command *fanout);
+};
+
+/* One element of an answer, from one core. */
+struct gf_fanout_row {
+    uint64_t rank;
+    struct gf_bytes bytes; /* aligned for any struct of numbers and pointers */
+    size_t index;          /* before the rows were sorted */
 };
 
 struct gf_fanout_command {
@@ -76,7 +87,8 @@ struct gf_fanout_command {
     bool answered;   /* early, by gf_fanout_command_answer */
     char *slots;     /* of all cores, each on cache lines of its own; owned, zeroed */
     size_t slot_stride;
-    uint64_t rest_ns; /* set by a command that polls: the pause before its next round */
+    struct gf_buf rows; /* of gf_fanout_command_rows */
+    uint64_t rest_ns;   /* set by a command that polls: the pause before its next round */
     struct gf_timer rest;
     struct gf_partition_task writes; /* of `reads_keys`: waits for them, core by core */
 };
@@ -116,6 +128,14 @@ void gf_fanout_command_answer(struct gf_fanout_command *fanout);
 
 /* gf_fanout_command_is_deserted - for a command that may poll for ever: its client has gone. */
 bool gf_fanout_command_is_deserted(struct gf_fanout_command *fanout);
+
+/* gf_fanout_command_add_row - in on_core. The bytes are copied. */
+void gf_fanout_command_add_row(struct gf_fanout_command *fanout, const struct gf_worker *worker,
+                               uint64_t rank, struct gf_bytes bytes);
+
+/* gf_fanout_command_rows - once, in `answer`: the rows of all cores, by rising rank. Rows of one
+ * rank are in the order of the cores, and then as they were added. `fanout` owns them. */
+struct gf_fanout_row *gf_fanout_command_rows(struct gf_fanout_command *fanout, size_t *ret_count);
 
 /* gf_fanout_command_slot - the slot of a core. */
 static inline void *gf_fanout_command_slot(const struct gf_fanout_command *fanout, uint32_t core)
