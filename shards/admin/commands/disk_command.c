@@ -139,10 +139,7 @@ struct wait_fanout {
 
 static void wait_over(struct gf_timer *timer)
 {
-    struct gf_fanout_command *fanout = &gf_container(timer, struct wait_fanout, timer)->fanout;
-
-    fanout->conn->in_waitaof = false;
-    gf_fanout_command_answer(fanout);
+    gf_fanout_command_answer(&gf_container(timer, struct wait_fanout, timer)->fanout);
 }
 
 static void wait_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
@@ -152,8 +149,6 @@ static void wait_answer(struct gf_fanout_command *fanout, struct gf_reply *reply
 
 static void wait_deinit(struct gf_fanout_command *fanout)
 {
-    if (!fanout->answered) /* after a timeout, the client may be in its next WAITAOF */
-        fanout->conn->in_waitaof = false;
     gf_timer_stop(fanout->worker->core, &gf_container(fanout, struct wait_fanout, fanout)->timer);
 }
 
@@ -171,7 +166,7 @@ static void wait_start(struct gf_exec *x, bool needs_disk, int64_t timeout_ms)
 
     if (!needs_disk)
         timeout_ms = 1;
-    fanout->conn->in_waitaof = true;
+    gf_fanout_command_mark_waiting(fanout);
     wait->timer.fired = wait_over;
     if (timeout_ms > 0 && timeout_ms < GF_TIMER_MAX_MS)
         gf_timer_start(fanout->worker->core, &wait->timer, (uint64_t)timeout_ms * 1000000u);

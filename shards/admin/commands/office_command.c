@@ -88,7 +88,6 @@ static void errand_answer(struct gf_fanout_command *fanout, struct gf_reply *rep
 static void errand_deinit(struct gf_fanout_command *fanout)
 {
     errand_set_waiting(gf_container(fanout, struct errand, fanout), false);
-    fanout->conn->in_waitaof = false;
 }
 
 static const struct gf_fanout_command_kind errand_kind = {
@@ -114,7 +113,7 @@ static void errand_start(struct gf_exec *x, struct errand plan)
     errand->is_forced = plan.is_forced;
     errand->deadline_ms = plan.deadline_ms;
     errand->fanout.rest_ns = REST_NS;
-    errand->fanout.conn->in_waitaof = true;
+    gf_fanout_command_mark_waiting(&errand->fanout);
     gf_fanout_command_start(&errand->fanout);
 }
 

@@ -15,7 +15,6 @@ struct wait {
     struct gf_fanout_command fanout; /* first */
     struct gf_copies_wanted wanted;
     uint64_t began_ns;
-    bool is_queued; /* in a transaction, it asks only once */
 };
 
 struct copies {
@@ -63,7 +62,8 @@ static bool wait_again(struct gf_fanout_command *fanout)
     uint64_t waited_ns = fanout->worker->core->now_ns - wait->began_ns;
     struct copies all = copies_of_all(fanout);
 
-    if (wait->is_queued || !gf_role_is_master(&fanout->worker->view))
+    /* In a transaction, it asks only once. */
+    if (fanout->queued || !gf_role_is_master(&fanout->worker->view))
         return false;
     if (waited_ns > REST_MAX_NS && gf_fanout_command_is_deserted(fanout))
         return false;
@@ -85,18 +85,12 @@ static void wait_answer(struct gf_fanout_command *fanout, struct gf_reply *reply
     gf_reply_int(reply, __builtin_popcount(all.followers));
 }
 
-static void wait_deinit(struct gf_fanout_command *fanout)
-{
-    fanout->conn->in_waitaof = false;
-}
-
 static const struct gf_fanout_command_kind wait_kind = {
     .size = sizeof(struct wait),
     .slot_size = sizeof(struct copies),
     .on_core = wait_on_core,
     .again = wait_again,
     .answer = wait_answer,
-    .deinit = wait_deinit,
 };
 
 void gf_wait_copies(struct gf_exec *x, struct gf_copies_wanted wanted)
@@ -106,7 +100,6 @@ void gf_wait_copies(struct gf_exec *x, struct gf_copies_wanted wanted)
 
     wait->wanted = wanted;
     wait->began_ns = fanout->worker->core->now_ns;
-    wait->is_queued = gf_session_of(x)->queued;
-    fanout->conn->in_waitaof = !wait->is_queued;
+    gf_fanout_command_mark_waiting(fanout);
     gf_fanout_command_start(fanout);
 }

@@ -34,7 +34,6 @@ struct wait {
     uint32_t questions_count;
     uint32_t open_count;
     uint64_t asked_ns; /* 0: not yet */
-    struct gf_timer timer;
 };
 
 struct question {
@@ -76,7 +75,6 @@ static bool is_over(const struct wait *wait)
 
 static void wait_deinit(struct gf_fanout_command *fanout)
 {
-    fanout->conn->in_waitaof = false;
     gf_free(GF_MEMORY_OTHER, wait_of(fanout)->counts);
 }
 
@@ -160,7 +158,7 @@ static void question_ended(void *owner, bool may_have_run)
     (void)may_have_run; /* a question may be repeated */
     question->circuit = NULL;
     if (--wait->open_count == 0)
-        gf_timer_start(wait->fanout.worker->core, &wait->timer, 0);
+        gf_timer_start(wait->fanout.worker->core, &wait->fanout.rest, 0);
 }
 
 /* A node with an older map may not know that another one has taken the writes. */
@@ -269,7 +267,7 @@ static bool is_done(struct wait *wait)
 /* An owner gets an election timeout for its answer, beyond the time that it may wait. */
 static void timer_fired(struct gf_timer *timer)
 {
-    struct wait *wait = gf_container(timer, struct wait, timer);
+    struct wait *wait = gf_container(timer, struct wait, fanout.rest);
     struct gf_worker *worker = wait->fanout.worker;
     uint64_t asked_for_ns = worker->core->now_ns - wait->asked_ns;
     uint64_t over_ms = is_over(wait) ? waited_ns(wait) / 1000000u - wait->wanted.timeout_ms : 0;
@@ -332,8 +330,8 @@ void gf_wait_nodes(struct gf_exec *x, struct gf_copies_wanted wanted)
     if (gf_session_of(x)->queued) /* it asks once, and waits for nothing */
         wait->wanted.followers = wait->wanted.own_disk = false;
     wait->version = worker->directory->map.version;
-    wait->timer.fired = timer_fired;
-    wait->fanout.conn->in_waitaof = !gf_session_of(x)->queued;
+    wait->fanout.rest.fired = timer_fired;
+    gf_fanout_command_mark_waiting(&wait->fanout);
     gf_fanout_command_hold(&wait->fanout);
-    gf_timer_start(worker->core, &wait->timer, 0);
+    gf_timer_start(worker->core, &wait->fanout.rest, 0);
 }

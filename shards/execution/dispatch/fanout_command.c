@@ -131,6 +131,8 @@ static void fanout_end(struct gf_fanout_command *fanout)
     struct gf_timing_span span;
     uint64_t duration_ns;
 
+    if (fanout->is_waiting)
+        fanout->conn->in_waitaof = false;
     gf_timing_begin(fanout->worker, &span);
     if (fanout_is_read(fanout))
         fanout_reply(fanout);
@@ -153,6 +155,12 @@ void gf_fanout_command_hold(struct gf_fanout_command *fanout)
 {
     gf_conn_pin(fanout->conn);
     gf_conn_hold(fanout->conn);
+}
+
+void gf_fanout_command_mark_waiting(struct gf_fanout_command *fanout)
+{
+    if (!fanout->queued)
+        fanout->is_waiting = fanout->conn->in_waitaof = true;
 }
 
 void gf_fanout_command_finish(struct gf_fanout_command *fanout)

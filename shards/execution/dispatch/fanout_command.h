@@ -84,6 +84,7 @@ struct gf_fanout_command {
     bool queued;     /* in a transaction or a script */
     bool discard;    /* CLIENT REPLY says: nobody wants the answer */
     bool close;      /* set by answer: hang up when the answer is sent */
+    bool is_waiting; /* it has set gf_conn.in_waitaof */
     bool answered;   /* early, by gf_fanout_command_answer */
     char *slots;     /* of all cores, each on cache lines of its own; owned, zeroed */
     size_t slot_stride;
@@ -125,6 +126,10 @@ void gf_fanout_command_finish(struct gf_fanout_command *fanout);
 /* gf_fanout_command_answer - answer now, on the home core. The current round still runs to its end.
  */
 void gf_fanout_command_answer(struct gf_fanout_command *fanout);
+
+/* gf_fanout_command_mark_waiting - until its answer, the client counts as blocked, and as one that
+ * uses no data. That does not hold in a transaction, where this does nothing. */
+void gf_fanout_command_mark_waiting(struct gf_fanout_command *fanout);
 
 /* gf_fanout_command_is_deserted - for a command that may poll for ever: its client has gone. */
 bool gf_fanout_command_is_deserted(struct gf_fanout_command *fanout);

@@ -10,7 +10,6 @@
 
 struct catch_up {
     struct gf_fanout_command fanout; /* first */
-    struct gf_timer timer;
     uint64_t since_ns; /* of the first look: a write may be later than the clock of its own turn */
     uint64_t end_ns;
     uint32_t count;
@@ -18,7 +17,7 @@ struct catch_up {
 
 static void timer_fired(struct gf_timer *timer)
 {
-    struct catch_up *wait = gf_container(timer, struct catch_up, timer);
+    struct catch_up *wait = gf_container(timer, struct catch_up, fanout.rest);
     struct gf_worker *worker = wait->fanout.worker;
     struct gf_replicas replicas = gf_roster_read(worker->server->roster);
 
@@ -33,7 +32,6 @@ static void timer_fired(struct gf_timer *timer)
         gf_timer_start(worker->core, timer, LOOK_NS);
         return;
     }
-    wait->fanout.conn->in_waitaof = false;
     gf_fanout_command_finish(&wait->fanout);
 }
 
@@ -49,9 +47,9 @@ void gf_catch_up_start(struct gf_exec *x, uint32_t timeout_ms)
     struct gf_fanout_command *fanout = gf_fanout_command_create(x, &kind);
     struct catch_up *wait = gf_container(fanout, struct catch_up, fanout);
 
-    wait->timer.fired = timer_fired;
+    fanout->rest.fired = timer_fired;
     wait->end_ns = fanout->worker->core->now_ns + timeout_ms * UINT64_C(1000000);
-    fanout->conn->in_waitaof = true;
+    gf_fanout_command_mark_waiting(fanout);
     gf_fanout_command_hold(fanout);
-    gf_timer_start(fanout->worker->core, &wait->timer, LOOK_NS);
+    gf_timer_start(fanout->worker->core, &fanout->rest, LOOK_NS);
 }
