@@ -11,7 +11,7 @@
 #include "shards/execution/clients/baseline_file.h"
 #include "shards/execution/script_store/change.h"
 #include "shards/server.h"
-#include "shards/services/outbound/bridge.h"
+#include "shards/services/outbound/self_client.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/worker.h"
 #include "shards/base/placement/local_map.h"
@@ -33,9 +33,8 @@ struct gf_acl_edits {
     enum step step;
     uint64_t seen_count; /* of the baseline at the start */
     uint32_t failures_count;
-    struct gf_bridge bridge;
-    struct gf_op wake;
-    struct gf_timer rest; /* before the bridge is opened */
+    struct gf_self_client client;
+    struct gf_timer rest; /* before the client is opened */
     struct gf_timer look; /* after the last OK, until this node has caught up */
     uint64_t answered_ns; /* when that came */
     uint64_t compared;    /* gf_access_digest at the last look */
@@ -145,7 +144,7 @@ static void command_submit(struct gf_acl_edits *it)
     else
         user_put(&out, &it->worker->users, gf_text_cut(&rest, '\t'), it->is_clearing);
     gf_buf_take_chain(&command, &out);
-    gf_bridge_submit(&it->bridge, &command, 1);
+    gf_self_client_submit(&it->client, &command, 1);
 }
 
 static void end_apply(struct gf_worker *worker, const struct gf_change *change)
@@ -245,25 +244,20 @@ static bool reply_take(struct gf_acl_edits *it, struct gf_bytes reply)
     return false;
 }
 
-static void bridge_woken(struct gf_op *op, int result)
+static void client_pumped(struct gf_self_client *client)
 {
-    struct gf_acl_edits *it = gf_container(op, struct gf_acl_edits, wake);
-    struct gf_bridge *bridge = &it->bridge;
+    struct gf_acl_edits *it = gf_container(client, struct gf_acl_edits, client);
 
-    (void)result; /* always GF_OK */
-    if (bridge->close) {
-        gf_bridge_deinit(bridge);
-        gf_core_defer_cancel(bridge->core, op);
+    if (!client->is_open) {
         if (!is_done(it))
-            gf_timer_start(bridge->core, &it->rest, RETRY_NS);
-        return;
+            gf_timer_start(it->worker->core, &it->rest, RETRY_NS);
+    } else if (gf_bridge_replies(&client->bridge).size > 0) {
+        if (reply_take(it, gf_bridge_replies(&client->bridge)))
+            command_submit(it);
+        else
+            gf_self_client_hang_up(client);
+        gf_bridge_consume(&client->bridge);
     }
-    gf_bridge_collect(bridge, SIZE_MAX);
-    if (gf_bridge_replies(bridge).size > 0 && reply_take(it, gf_bridge_replies(bridge)))
-        command_submit(it);
-    gf_bridge_consume(bridge);
-    gf_bridge_confirm(bridge);
-    gf_bridge_deliver(bridge, bridge->owed_count == 0);
 }
 
 static void rest_fired(struct gf_timer *timer)
@@ -277,7 +271,7 @@ static void rest_fired(struct gf_timer *timer)
         gf_timer_start(worker->core, timer, LOOK_NS);
         return;
     }
-    gf_bridge_open(&it->bridge, worker, &it->wake);
+    gf_self_client_open(&it->client, worker, client_pumped);
     command_submit(it);
 }
 
@@ -294,7 +288,6 @@ void gf_acl_edits_init(struct gf_worker *worker)
         .users = gf_buf_bytes(&worker->server->edits.users),
         .step = worker->layout.has_peers ? ASK : MAKE,
         .seen_count = gf_baseline_file_seen(worker),
-        .wake.done = bridge_woken,
         .rest.fired = rest_fired,
         .look.fired = look_fired,
         .end = {.decide = end_decide, .apply = end_apply, .done = end_done},

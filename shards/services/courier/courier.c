@@ -26,20 +26,14 @@ static void rest_fired(struct gf_timer *timer)
     gf_routines_wake(routines_of(gf_container(timer, struct gf_courier, rest)));
 }
 
-static void client_close(struct gf_courier *courier)
-{
-    if (courier->client.routines)
-        gf_self_client_close(&courier->client);
-}
-
 /* A record is one word, and may be larger than any that a client could send. */
 static void client_open(struct gf_courier *courier)
 {
     static const struct gf_parser_limits limits = GF_PARSER_LIMITS_DEFAULT;
     struct gf_conn *conn;
 
-    client_close(courier);
-    gf_self_client_open(&courier->client, routines_of(courier));
+    gf_self_client_close(&courier->client);
+    gf_self_client_open_for(&courier->client, routines_of(courier));
     conn = courier->client.bridge.conn;
     conn->session.is_courier = conn->session.no_touch = true;
     conn->reply.budgeted = (uint8_t)gf_conn_budget(conn);
@@ -52,7 +46,7 @@ static void courier_main(struct gf_routine *routine)
     struct gf_courier *courier = gf_container(routine, struct gf_courier, routine);
 
     courier->run(courier);
-    client_close(courier);
+    gf_self_client_close(&courier->client);
     gf_chain_clear(&courier->commands);
     gf_buf_deinit(&courier->replies);
     if (courier->number != 0)
@@ -110,7 +104,7 @@ struct gf_bytes gf_courier_run(struct gf_courier *courier)
     if (client->bridge.has_overflowed)
         (void)gf_courier_fail(courier, "there is no memory to read hints");
     if (client->bridge.has_overflowed || !gf_courier_goes_on(courier))
-        client_close(courier);
+        gf_self_client_close(&courier->client);
     courier->replies = gf_self_client_take_replies(client);
     return gf_buf_bytes(&courier->replies);
 }

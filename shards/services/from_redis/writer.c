@@ -151,7 +151,7 @@ void gf_source_writer_open(struct gf_source_writer *writer, struct gf_attempt *a
 {
     *writer =
         (struct gf_source_writer){.sink = {.add = sink_add, .end = sink_end}, .attempt = attempt};
-    gf_self_client_open(&writer->client, attempt->routines);
+    gf_self_client_open_for(&writer->client, attempt->routines);
     gf_permit_bind(writer->client.bridge.conn, gf_source_mode_user(attempt->worker));
 }
 

@@ -20,11 +20,10 @@ static void pump_done(struct gf_op *op, int result)
     struct gf_bridge *bridge = &client->bridge;
 
     (void)result; /* always GF_OK */
-    if (!client->is_open)
-        return;
     if (bridge->close) {
         client->is_open = false;
         gf_bridge_deinit(bridge);
+        gf_core_defer_cancel(bridge->core, op);
     } else if (client->closes) {
         gf_conn_close(bridge->conn, false);
     } else {
@@ -32,15 +31,26 @@ static void pump_done(struct gf_op *op, int result)
         gf_bridge_confirm(bridge);
         gf_bridge_deliver(bridge, false);
     }
+    client->pumped(client);
+}
+
+void gf_self_client_open(struct gf_self_client *client, struct gf_worker *worker,
+                         void (*pumped)(struct gf_self_client *client))
+{
+    *client = (struct gf_self_client){.pumped = pumped, .pump.done = pump_done, .is_open = true};
+    gf_bridge_open(&client->bridge, worker, &client->pump);
+}
+
+static void routines_wake(struct gf_self_client *client)
+{
     if (!gf_self_client_is_busy(client))
         gf_routines_wake(client->routines);
 }
 
-void gf_self_client_open(struct gf_self_client *client, struct gf_routines *routines)
+void gf_self_client_open_for(struct gf_self_client *client, struct gf_routines *routines)
 {
-    *client =
-        (struct gf_self_client){.routines = routines, .pump.done = pump_done, .is_open = true};
-    gf_bridge_open(&client->bridge, routines->worker, &client->pump);
+    gf_self_client_open(client, routines->worker, routines_wake);
+    client->routines = routines;
 }
 
 void gf_self_client_submit(struct gf_self_client *client, struct gf_buf *commands, uint32_t count)
@@ -59,11 +69,16 @@ struct gf_buf gf_self_client_take_replies(struct gf_self_client *client)
     return replies;
 }
 
-void gf_self_client_close(struct gf_self_client *client)
+void gf_self_client_hang_up(struct gf_self_client *client)
 {
     client->closes = true;
-    pump_later(client);
+    if (client->is_open)
+        pump_later(client);
+}
+
+void gf_self_client_close(struct gf_self_client *client)
+{
+    gf_self_client_hang_up(client);
     while (client->is_open)
         gf_routines_wait(client->routines);
-    gf_core_defer_cancel(client->bridge.core, &client->pump);
 }

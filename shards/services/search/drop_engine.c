@@ -12,7 +12,7 @@
 #include "modules/search/wire.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/execution/clients/permit.h"
-#include "shards/services/outbound/bridge.h"
+#include "shards/services/outbound/self_client.h"
 #include "shards/services/search/commands.h"
 #include "shards/services/search/origin.h"
 #include "shards/worker.h"
@@ -27,11 +27,10 @@ struct drop {
     struct gf_search_plan plan; /* first */
     /* Only the origin uses the rest. */
     struct gf_origin *origin;
-    uint64_t first_doc;      /* of the next round */
-    bool was_starved;        /* some part, in this sweep */
-    uint32_t idle_sweeps;    /* that have ended since the last deletion */
-    struct gf_bridge bridge; /* its `conn` is NULL unless it is open */
-    struct gf_op wake;
+    uint64_t first_doc;   /* of the next round */
+    bool was_starved;     /* some part, in this sweep */
+    uint32_t idle_sweeps; /* that have ended since the last deletion */
+    struct gf_self_client client;
     struct gf_chain commands; /* that are not submitted yet */
     uint32_t commands_count;
 };
@@ -78,9 +77,9 @@ static bool drop_answer(struct gf_search_plan *plan, struct gf_search_host *host
 
 static void replies_check(struct drop *drop)
 {
-    struct gf_bytes rest = gf_bridge_replies(&drop->bridge);
+    struct gf_bytes rest = gf_bridge_replies(&drop->client.bridge);
 
-    if (drop->bridge.has_overflowed)
+    if (drop->client.bridge.has_overflowed)
         gf_budget_close(&drop->plan.work->budget, GF_BUDGET_NO_MEMORY);
     for (struct gf_bytes reply; (reply = gf_resp_next(&rest)).size > 0;) {
         if (gf_bytes_equal(reply, GF_BYTES(":1\r\n")))
@@ -88,42 +87,23 @@ static void replies_check(struct drop *drop)
         if (gf_text_take(&reply, "-"))
             gf_work_fail(drop->plan.work, "%.*s", (int)reply.size - 2, reply.data);
     }
-    gf_bridge_consume(&drop->bridge);
+    gf_bridge_consume(&drop->client.bridge);
 }
 
-static void bridge_woken(struct gf_op *op, int result)
+static void client_pumped(struct gf_self_client *client)
 {
-    struct drop *drop = gf_container(op, struct drop, wake);
-    struct gf_bridge *bridge = &drop->bridge;
+    struct drop *drop = gf_container(client, struct drop, client);
 
-    (void)result; /* always GF_OK */
-    if (bridge->close) {
-        gf_bridge_deinit(bridge);
-        gf_core_defer_cancel(bridge->core, op);
-        bridge->conn = NULL;
-    } else {
-        gf_bridge_collect(bridge, SIZE_MAX);
+    if (client->is_open)
         replies_check(drop);
-        gf_bridge_confirm(bridge);
-        gf_bridge_deliver(bridge, false);
-    }
     gf_task_wake(&drop->origin->runner.task);
 }
 
-static void bridge_open(struct drop *drop)
+static void client_open(struct drop *drop)
 {
     drop->origin = gf_container(drop->plan.work, struct gf_origin, runner.work);
-    drop->wake.done = bridge_woken;
-    gf_bridge_open(&drop->bridge, drop->origin->conn->worker, &drop->wake);
-    gf_permit_bind(drop->bridge.conn, drop->origin->order.user);
-}
-
-static void bridge_close(void *context)
-{
-    struct gf_bridge *bridge = context;
-
-    if (bridge->conn)
-        gf_conn_close(bridge->conn, false);
+    gf_self_client_open(&drop->client, drop->origin->conn->worker, client_pumped);
+    gf_permit_bind(drop->client.bridge.conn, drop->origin->order.user);
 }
 
 static void command_add(struct drop *drop, const struct gf_bytes *words, uint32_t count)
@@ -135,19 +115,17 @@ static void command_add(struct drop *drop, const struct gf_bytes *words, uint32_
 /* Returns whether all have succeeded. */
 static bool commands_run(struct drop *drop)
 {
-    struct gf_bridge *bridge = &drop->bridge;
+    struct gf_self_client *client = &drop->client;
     struct gf_buf commands = {0};
 
-    if (bridge->conn) {
+    if (client->is_open) {
         gf_buf_take_chain(&commands, &drop->commands);
-        gf_bridge_submit(bridge, &commands, drop->commands_count);
+        gf_self_client_submit(client, &commands, drop->commands_count);
         drop->commands_count = 0;
-        if (!gf_op_is_deferred(&drop->wake))
-            gf_core_defer(bridge->core, GF_PHASE_WORK, &drop->wake);
     }
-    while (bridge->conn && bridge->owed_count > 0 && gf_runner_wait(&drop->origin->runner))
+    while (gf_self_client_is_busy(client) && gf_runner_wait(&drop->origin->runner))
         continue;
-    if (!bridge->conn)
+    if (!client->is_open)
         return gf_work_fail(drop->plan.work, "ERR the deletion of the documents was interrupted");
     return gf_work_ok(drop->plan.work);
 }
@@ -192,7 +170,7 @@ static enum gf_search_next drop_merge(struct gf_search_plan *plan, const struct 
     bool has_more = false;
 
     if (!drop->origin)
-        bridge_open(drop);
+        client_open(drop);
     for (uint32_t part = 0; part < plan->request.parts_count; part++)
         has_more |= deletions_add(drop, answers[part]);
     if (!gf_work_ok(plan->work) || !commands_run(drop))
@@ -218,9 +196,8 @@ static void drop_destroy(struct gf_search_plan *plan)
     struct drop *drop = gf_container(plan, struct drop, plan);
 
     gf_chain_clear(&drop->commands);
-    if (drop->bridge.conn)
-        gf_task_call(&drop->origin->runner.task, bridge_close, &drop->bridge);
-    while (drop->bridge.conn)
+    gf_self_client_hang_up(&drop->client);
+    while (drop->client.is_open)
         (void)gf_runner_wait(&drop->origin->runner);
 }
 
