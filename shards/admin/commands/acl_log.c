@@ -1,5 +1,6 @@
 /* ACL LOG: the denials of all cores, merged into one list. */
 #include "shards/admin/commands/acl_command.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/dispatch/session.h"
 #include "shards/worker.h"
@@ -19,18 +20,6 @@ static void log_on_core(struct gf_worker *worker, struct gf_fanout_command *fano
     }
 }
 
-static void reply_text(struct gf_reply *reply, const char *name, const char *text)
-{
-    gf_reply_bulk_text(reply, name);
-    gf_reply_bulk_text(reply, text);
-}
-
-static void reply_number(struct gf_reply *reply, const char *name, uint64_t number)
-{
-    gf_reply_bulk_text(reply, name);
-    gf_reply_int(reply, (int64_t)number);
-}
-
 static void reply_entry(struct gf_reply *reply, const struct gf_denial_entry *entry,
                         uint64_t now_us)
 {
@@ -46,17 +35,17 @@ static void reply_entry(struct gf_reply *reply, const struct gf_denial_entry *en
     uint64_t age_ms = now_us > entry->updated_us ? (now_us - entry->updated_us) / 1000 : 0;
 
     gf_reply_map(reply, 10);
-    reply_number(reply, "count", entry->count);
-    reply_text(reply, "reason", reasons[entry->reason]);
-    reply_text(reply, "context", entry->context);
-    reply_text(reply, "object", entry->object);
-    reply_text(reply, "username", entry->user);
+    gf_reply_field_int(reply, "count", (int64_t)entry->count);
+    gf_reply_field_text(reply, "reason", reasons[entry->reason]);
+    gf_reply_field_text(reply, "context", entry->context);
+    gf_reply_field_text(reply, "object", entry->object);
+    gf_reply_field_text(reply, "username", entry->user);
     gf_reply_bulk_text(reply, "age-seconds");
     gf_reply_double(reply, (double)age_ms / 1000);
-    reply_text(reply, "client-info", entry->client);
-    reply_number(reply, "entry-id", entry->id);
-    reply_number(reply, "timestamp-created", entry->created_us / 1000);
-    reply_number(reply, "timestamp-last-updated", entry->updated_us / 1000);
+    gf_reply_field_text(reply, "client-info", entry->client);
+    gf_reply_field_int(reply, "entry-id", (int64_t)entry->id);
+    gf_reply_field_int(reply, "timestamp-created", (int64_t)(entry->created_us / 1000));
+    gf_reply_field_int(reply, "timestamp-last-updated", (int64_t)(entry->updated_us / 1000));
 }
 
 static void log_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)

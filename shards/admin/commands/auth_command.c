@@ -4,6 +4,7 @@
 #include "protocol/version.h"
 #include "shards/admin/commands/client_command.h"
 #include "shards/admin/commands/module_command.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/admin/commands/role_command.h"
 #include "shards/cluster/routing/listeners.h"
 #include "shards/execution/clients/auth.h"
@@ -131,24 +132,17 @@ static void hello_answer(struct gf_exec *x, const struct gf_session *session)
     struct gf_reply *reply = x->reply;
 
     gf_reply_map(reply, session->on_sentinel_port ? 6 : 7);
-    gf_reply_bulk_text(reply, "server");
-    gf_reply_bulk_text(reply, "redis");
-    gf_reply_bulk_text(reply, "version");
-    gf_reply_bulk_text(reply, GF_REDIS_VERSION);
-    gf_reply_bulk_text(reply, "proto");
-    gf_reply_int(reply, session->resp);
-    gf_reply_bulk_text(reply, "id");
-    gf_reply_int(reply, (int64_t)session->id);
-    gf_reply_bulk_text(reply, "mode");
+    gf_reply_field_text(reply, "server", "redis");
+    gf_reply_field_text(reply, "version", GF_REDIS_VERSION);
+    gf_reply_field_int(reply, "proto", session->resp);
+    gf_reply_field_int(reply, "id", (int64_t)session->id);
+    gf_reply_field_text(reply, "mode", session->on_sentinel_port ? "sentinel" : "standalone");
     if (session->on_sentinel_port) {
-        gf_reply_bulk_text(reply, "sentinel");
         gf_reply_bulk_text(reply, "modules");
         gf_reply_array(reply, 0);
         return;
     }
-    gf_reply_bulk_text(reply, "standalone");
-    gf_reply_bulk_text(reply, "role");
-    gf_reply_bulk_text(reply, is_on_master(gf_session_of(x)->conn) ? "master" : "replica");
+    gf_reply_field_text(reply, "role", is_on_master(gf_session_of(x)->conn) ? "master" : "replica");
     gf_reply_bulk_text(reply, "modules");
     gf_modules_reply(x);
 }

@@ -7,10 +7,12 @@
 
 #include "core/assert.h"
 #include "core/buf.h"
+#include "core/text.h"
 #include "modules/command/command.h"
 #include "modules/trait.h"
 #include "shards/admin/commands/cluster_kind.h"
 #include "shards/admin/commands/office_command.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/admin/commands/topology.h"
 #include "shards/base/partitions/slot.h"
 #include "shards/execution/clients/cluster.h"
@@ -23,12 +25,6 @@
 
 /* One node without its slots: an address and a name, two ids, a few numbers. */
 #define LINE_MAX (2 * GF_NODE_NAME_MAX + 256)
-
-static void reply_field(struct gf_reply *reply, const char *name, const char *value)
-{
-    gf_reply_bulk_text(reply, name);
-    gf_reply_bulk_text(reply, value);
-}
 
 /* A node in CLUSTER SLOTS: endpoint, port, id, and the addresses that are not the endpoint. */
 static void reply_slots_node(struct gf_reply *reply, const struct gf_topology_node *node)
@@ -46,9 +42,9 @@ static void reply_slots_node(struct gf_reply *reply, const struct gf_topology_no
     gf_reply_bulk_text(reply, node->id);
     gf_reply_map(reply, (uint64_t)adds_ip + adds_name);
     if (adds_ip)
-        reply_field(reply, "ip", host->ip);
+        gf_reply_field_text(reply, "ip", host->ip);
     if (adds_name)
-        reply_field(reply, "hostname", host->name);
+        gf_reply_field_text(reply, "hostname", host->name);
 }
 
 static bool is_in_shard(const struct gf_topology_node *node, uint16_t master)
@@ -133,21 +129,18 @@ static void reply_shards_node(struct gf_reply *reply, const struct gf_topology_n
     const char *health = node->is_loading ? "loading" : "online";
 
     gf_reply_map(reply, (host->name[0] ? 8 : 7) + uses_tls);
-    reply_field(reply, "id", node->id);
-    gf_reply_bulk_text(reply, "port");
-    gf_reply_int(reply, node->port);
+    gf_reply_field_text(reply, "id", node->id);
+    gf_reply_field_int(reply, "port", node->port);
     if (uses_tls) {
-        gf_reply_bulk_text(reply, "tls-port");
-        gf_reply_int(reply, node->port);
+        gf_reply_field_int(reply, "tls-port", node->port);
     }
-    reply_field(reply, "ip", host->ip);
-    reply_field(reply, "endpoint", host->endpoint ? host->endpoint : "");
+    gf_reply_field_text(reply, "ip", host->ip);
+    gf_reply_field_text(reply, "endpoint", host->endpoint ? host->endpoint : "");
     if (host->name[0])
-        reply_field(reply, "hostname", host->name);
-    reply_field(reply, "role", node->is_master ? "master" : "replica");
-    gf_reply_bulk_text(reply, "replication-offset");
-    gf_reply_int(reply, (int64_t)node->offset);
-    reply_field(reply, "health", node->is_connected ? health : "fail");
+        gf_reply_field_text(reply, "hostname", host->name);
+    gf_reply_field_text(reply, "role", node->is_master ? "master" : "replica");
+    gf_reply_field_int(reply, "replication-offset", (int64_t)node->offset);
+    gf_reply_field_text(reply, "health", node->is_connected ? health : "fail");
 }
 
 static uint32_t replicas_count(const struct gf_topology *topology, uint16_t master)
@@ -184,17 +177,15 @@ static void cluster_shards(struct gf_exec *x)
 static void text_add_ranges_of(struct gf_buf *text, const struct gf_router *router, uint16_t node)
 {
     struct gf_cluster_range range;
-    char part[32];
 
     gf_cluster_first_range(router, &range);
     do {
         if (range.node != node)
             continue;
         if (range.first == range.last)
-            snprintf(part, sizeof(part), " %u", range.first);
+            gf_text_format(text, " %u", range.first);
         else
-            snprintf(part, sizeof(part), " %u-%u", range.first, range.last);
-        gf_buf_add_text(text, part);
+            gf_text_format(text, " %u-%u", range.first, range.last);
     } while (gf_cluster_next_range(router, &range));
 }
 

@@ -1,5 +1,6 @@
 /* FEED.CREATE, FEED.DROP and FEED.LIST. */
 #include "shards/admin/commands/destination_edit.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/base/settings/notify_flags.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/execution/dispatch/session.h"
@@ -70,12 +71,10 @@ static void feed_describe(const struct gf_destination *feed, struct gf_reply *re
     gf_reply_array(reply, feed->prefixes_count);
     for (uint32_t i = 0; i < feed->prefixes_count; i++)
         gf_reply_bulk(reply, feed->prefixes[i]);
-    gf_reply_bulk_text(reply, "events");
-    gf_reply_bulk_text(reply, events);
+    gf_reply_field_text(reply, "events", events);
     gf_reply_bulk_text(reply, "values");
     gf_reply_bool(reply, feed->has_values);
-    gf_reply_bulk_text(reply, "maxlen");
-    gf_reply_int(reply, (int64_t)feed->length_max);
+    gf_reply_field_int(reply, "maxlen", (int64_t)feed->length_max);
 }
 
 static void feed_list(struct gf_exec *x)

@@ -2,6 +2,7 @@
 #include "core/assert.h"
 #include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/execution/dispatch/session.h"
 #include "shards/execution/requests/answer.h"
 #include "shards/execution/script_store/catalog.h"
@@ -50,8 +51,7 @@ static void reply_library(struct gf_reply *reply, const struct gf_library *libra
     gf_reply_map(reply, with_code ? 4 : 3);
     gf_reply_bulk_text(reply, "library_name");
     gf_reply_bulk(reply, library->name);
-    gf_reply_bulk_text(reply, "engine");
-    gf_reply_bulk_text(reply, "LUA");
+    gf_reply_field_text(reply, "engine", "LUA");
     gf_reply_bulk_text(reply, "functions");
     gf_reply_array(reply, library->functions_count);
     for (uint32_t i = 0; i < library->functions_count; i++)

@@ -2,6 +2,7 @@
 #include "shards/admin/commands/hotkeys_get.h"
 
 #include "core/alloc.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/base/stats/top_keys.h"
 #include "shards/base/stats/usage.h"
 #include "shards/execution/dispatch/fanout_command.h"
@@ -65,12 +66,6 @@ static uint64_t total_of(const struct gf_fanout_command *fanout, int metric, int
     return sum / metrics[metric].unit;
 }
 
-static void reply_field(struct gf_reply *reply, const char *name, uint64_t value)
-{
-    gf_reply_bulk_text(reply, name);
-    gf_reply_int(reply, (int64_t)value);
-}
-
 static void reply_slots(struct gf_reply *reply, const struct gf_key_survey_plan *plan)
 {
     struct gf_reply_open open = gf_reply_array_open(reply);
@@ -121,12 +116,13 @@ static void reply_times(struct gf_reply *reply, const struct gf_key_survey_plan 
     const struct gf_key_survey_clocks *start = &plan->start;
     const struct gf_key_survey_clocks *stop = &plan->stop;
 
-    reply_field(reply, "collection-start-time-unix-ms", plan->started_ms);
-    reply_field(reply, "collection-duration-ms", (stop->now_ns - start->now_ns) / 1000000);
+    gf_reply_field_int(reply, "collection-start-time-unix-ms", plan->started_ms);
+    gf_reply_field_int(reply, "collection-duration-ms", (stop->now_ns - start->now_ns) / 1000000);
     if (!plan->wants[GF_KEY_SURVEY_NS])
         return;
-    reply_field(reply, "total-cpu-time-user-ms", (stop->user_ns - start->user_ns) / 1000000);
-    reply_field(reply, "total-cpu-time-sys-ms", (stop->system_ns - start->system_ns) / 1000000);
+    gf_reply_field_int(reply, "total-cpu-time-user-ms", (stop->user_ns - start->user_ns) / 1000000);
+    gf_reply_field_int(reply, "total-cpu-time-sys-ms",
+                       (stop->system_ns - start->system_ns) / 1000000);
 }
 
 static void get_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
@@ -139,18 +135,19 @@ static void get_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 
     gf_reply_array(reply, 1);
     gf_reply_map(reply, (uint64_t)fields);
-    reply_field(reply, "tracking-active", plan->is_active);
-    reply_field(reply, "sample-ratio", plan->sample);
+    gf_reply_field_int(reply, "tracking-active", plan->is_active);
+    gf_reply_field_int(reply, "sample-ratio", plan->sample);
     gf_reply_bulk_text(reply, "selected-slots");
     reply_slots(reply, plan);
     for (int metric = 0; metric < GF_KEY_SURVEY_METRICS; metric++) {
         for (int scope = GF_KEY_SURVEY_ALL - more_scopes; scope < GF_KEY_SURVEY_SCOPES; scope++)
-            reply_field(reply, metrics[metric].totals[scope], total_of(fanout, metric, scope));
+            gf_reply_field_int(reply, metrics[metric].totals[scope],
+                               total_of(fanout, metric, scope));
     }
     reply_times(reply, plan);
     if (plan->wants[GF_KEY_SURVEY_BYTES])
-        reply_field(reply, "total-net-bytes",
-                    total_of(fanout, GF_KEY_SURVEY_BYTES, GF_KEY_SURVEY_SAMPLED));
+        gf_reply_field_int(reply, "total-net-bytes",
+                           total_of(fanout, GF_KEY_SURVEY_BYTES, GF_KEY_SURVEY_SAMPLED));
     for (int metric = 0; metric < GF_KEY_SURVEY_METRICS; metric++) {
         if (plan->wants[metric])
             reply_keys(reply, get, metric);

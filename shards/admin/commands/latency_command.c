@@ -6,8 +6,10 @@
 #include "core/assert.h"
 #include "core/buf.h"
 #include "core/histogram.h"
+#include "core/text.h"
 #include "modules/command/command.h"
 #include "modules/registry.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/base/stats/latency.h"
 #include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/dispatch/session.h"
@@ -165,10 +167,9 @@ static void write_graph(const struct samples_fanout *samples, const struct gf_la
     }
     count = series->count < GRAPH_COLUMNS ? series->count : GRAPH_COLUMNS;
     series_bounds(series, count, &low, &high);
-    snprintf(line, sizeof(line), "%s - high %llu ms, low %llu ms (all time high %llu ms)\n",
-             gf_latency_name(samples->event), (unsigned long long)high, (unsigned long long)low,
-             (unsigned long long)series->max_ms);
-    gf_buf_add_text(&text, line);
+    gf_text_format(&text, "%s - high %llu ms, low %llu ms (all time high %llu ms)\n",
+                   gf_latency_name(samples->event), (unsigned long long)high,
+                   (unsigned long long)low, (unsigned long long)series->max_ms);
     for (uint32_t row = GRAPH_ROWS; row > 0; row--) {
         for (uint32_t i = 0; i < count; i++) {
             uint64_t ms = series->samples[series->count - count + i].latency_ms;
@@ -179,10 +180,10 @@ static void write_graph(const struct samples_fanout *samples, const struct gf_la
         line[count + 1] = '\0';
         gf_buf_add_text(&text, line);
     }
-    snprintf(line, sizeof(line), "oldest %llu s ago, newest %llu s ago\n",
-             (unsigned long long)(samples->now_s - series->samples[series->count - count].time_s),
-             (unsigned long long)(samples->now_s - series->samples[series->count - 1].time_s));
-    gf_buf_add_text(&text, line);
+    gf_text_format(
+        &text, "oldest %llu s ago, newest %llu s ago\n",
+        (unsigned long long)(samples->now_s - series->samples[series->count - count].time_s),
+        (unsigned long long)(samples->now_s - series->samples[series->count - 1].time_s));
     text_reply(reply, &text);
 }
 
@@ -190,22 +191,19 @@ static void doctor_event(struct gf_buf *text, enum gf_latency_event event,
                          const struct gf_latency_series *series)
 {
     uint64_t sum = 0;
-    char line[320];
 
     for (uint32_t i = 0; i < series->count; i++)
         sum += series->samples[i].latency_ms;
-    snprintf(line, sizeof(line),
-             "%s (%s): %u slow seconds remembered, %llu ms on average, %llu ms at worst.\n",
-             gf_latency_name(event), gf_latency_what(event), series->count,
-             (unsigned long long)(sum / series->count), (unsigned long long)series->max_ms);
-    gf_buf_add_text(text, line);
+    gf_text_format(text,
+                   "%s (%s): %u slow seconds remembered, %llu ms on average, %llu ms at worst.\n",
+                   gf_latency_name(event), gf_latency_what(event), series->count,
+                   (unsigned long long)(sum / series->count), (unsigned long long)series->max_ms);
 }
 
 static void write_doctor(const struct samples_fanout *samples, const struct gf_latency *latency,
                          struct gf_reply *reply)
 {
     struct gf_buf text = {0};
-    char line[160];
     bool any = false;
 
     for (int event = 0; event < GF_LATENCY_EVENTS_COUNT; event++) {
@@ -226,9 +224,8 @@ static void write_doctor(const struct samples_fanout *samples, const struct gf_l
         gf_buf_add_text(&text, "The latency monitor is off. CONFIG SET latency-monitor-threshold "
                                "<milliseconds> turns it on.\n");
     } else {
-        snprintf(line, sizeof(line), "Nothing has taken %llu ms or more.\n",
-                 (unsigned long long)samples->threshold_ms);
-        gf_buf_add_text(&text, line);
+        gf_text_format(&text, "Nothing has taken %llu ms or more.\n",
+                       (unsigned long long)samples->threshold_ms);
     }
     text_reply(reply, &text);
 }
@@ -330,8 +327,7 @@ static void reply_histogram(struct gf_reply *reply, const struct gf_histogram *h
     size_t count = gf_histogram_steps(histogram, steps);
 
     gf_reply_map(reply, 2);
-    gf_reply_bulk_text(reply, "calls");
-    gf_reply_int(reply, (int64_t)calls);
+    gf_reply_field_int(reply, "calls", (int64_t)calls);
     gf_reply_bulk_text(reply, "histogram_usec");
     gf_reply_map(reply, count);
     for (size_t i = 0; i < count; i++) {

@@ -6,6 +6,7 @@
 #include "core/assert.h"
 #include "core/buf.h"
 #include "modules/command/command.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/admin/commands/report.h"
 #include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/dispatch/session.h"
@@ -16,12 +17,6 @@
 #define MB (1024.0 * 1024.0)
 #define SMALL_SIZE (5u << 20) /* below, ratios mean nothing */
 #define FRAGMENTED_RATIO 1.4  /* resident to accounted memory */
-
-static void reply_pair(struct gf_reply *reply, const char *name, int64_t value)
-{
-    gf_reply_bulk_text(reply, name);
-    gf_reply_int(reply, value);
-}
 
 static void reply_ratio(struct gf_reply *reply, const char *name, int64_t part, int64_t whole)
 {
@@ -49,9 +44,10 @@ static void reply_databases(const struct gf_report *report, struct gf_reply *rep
         snprintf(name, sizeof(name), "db.%u", db);
         gf_reply_bulk_text(reply, name);
         gf_reply_map(reply, 3);
-        reply_pair(reply, "overhead.hashtable.main", (int64_t)report->sum.databases[db].table_size);
-        reply_pair(reply, "overhead.hashtable.expires", 0);
-        reply_pair(reply, "overhead.hashtable.slot-to-keys", 0);
+        gf_reply_field_int(reply, "overhead.hashtable.main",
+                           (int64_t)report->sum.databases[db].table_size);
+        gf_reply_field_int(reply, "overhead.hashtable.expires", 0);
+        gf_reply_field_int(reply, "overhead.hashtable.slot-to-keys", 0);
     }
 }
 
@@ -62,34 +58,34 @@ static void stats_write(const struct gf_report *report, uint64_t options, struct
 
     (void)options;
     gf_reply_map(reply, 27 + databases_with_keys(report));
-    reply_pair(reply, "peak.allocated", memory.peak);
-    reply_pair(reply, "total.allocated", memory.used);
-    reply_pair(reply, "startup.allocated", (int64_t)report->sum.used_memory_startup);
-    reply_pair(reply, "replication.backlog", 0);
-    reply_pair(reply, "clients.slaves", 0);
-    reply_pair(reply, "clients.normal", report->sum.memory[GF_MEMORY_BUFFERS]);
-    reply_pair(reply, "cluster.links", 0);
-    reply_pair(reply, "aof.buffer", report->sum.memory[GF_MEMORY_LOG]);
-    reply_pair(reply, "lua.caches", (int64_t)report->sum.used_memory_scripts_eval);
-    reply_pair(reply, "functions.caches", (int64_t)report->sum.used_memory_functions);
+    gf_reply_field_int(reply, "peak.allocated", memory.peak);
+    gf_reply_field_int(reply, "total.allocated", memory.used);
+    gf_reply_field_int(reply, "startup.allocated", (int64_t)report->sum.used_memory_startup);
+    gf_reply_field_int(reply, "replication.backlog", 0);
+    gf_reply_field_int(reply, "clients.slaves", 0);
+    gf_reply_field_int(reply, "clients.normal", report->sum.memory[GF_MEMORY_BUFFERS]);
+    gf_reply_field_int(reply, "cluster.links", 0);
+    gf_reply_field_int(reply, "aof.buffer", report->sum.memory[GF_MEMORY_LOG]);
+    gf_reply_field_int(reply, "lua.caches", (int64_t)report->sum.used_memory_scripts_eval);
+    gf_reply_field_int(reply, "functions.caches", (int64_t)report->sum.used_memory_functions);
     reply_databases(report, reply);
-    reply_pair(reply, "overhead.total", memory.used - memory.dataset);
-    reply_pair(reply, "keys.count", keys);
-    reply_pair(reply, "keys.bytes-per-key", keys > 0 ? memory.dataset / keys : 0);
-    reply_pair(reply, "dataset.bytes", memory.dataset);
+    gf_reply_field_int(reply, "overhead.total", memory.used - memory.dataset);
+    gf_reply_field_int(reply, "keys.count", keys);
+    gf_reply_field_int(reply, "keys.bytes-per-key", keys > 0 ? memory.dataset / keys : 0);
+    gf_reply_field_int(reply, "dataset.bytes", memory.dataset);
     reply_ratio(reply, "dataset.percentage", 100 * memory.dataset, memory.used);
     reply_ratio(reply, "peak.percentage", 100 * memory.used, memory.peak);
-    reply_pair(reply, "allocator.allocated", memory.used);
-    reply_pair(reply, "allocator.active", memory.active);
-    reply_pair(reply, "allocator.resident", memory.held);
+    gf_reply_field_int(reply, "allocator.allocated", memory.used);
+    gf_reply_field_int(reply, "allocator.active", memory.active);
+    gf_reply_field_int(reply, "allocator.resident", memory.held);
     reply_ratio(reply, "allocator-fragmentation.ratio", memory.active, memory.used);
-    reply_pair(reply, "allocator-fragmentation.bytes", memory.active - memory.used);
+    gf_reply_field_int(reply, "allocator-fragmentation.bytes", memory.active - memory.used);
     reply_ratio(reply, "allocator-rss.ratio", memory.held, memory.active);
-    reply_pair(reply, "allocator-rss.bytes", memory.held - memory.active);
+    gf_reply_field_int(reply, "allocator-rss.bytes", memory.held - memory.active);
     reply_ratio(reply, "rss-overhead.ratio", memory.resident, memory.held);
-    reply_pair(reply, "rss-overhead.bytes", memory.resident - memory.held);
+    gf_reply_field_int(reply, "rss-overhead.bytes", memory.resident - memory.held);
     reply_ratio(reply, "fragmentation", memory.resident, memory.used);
-    reply_pair(reply, "fragmentation.bytes", memory.resident - memory.used);
+    gf_reply_field_int(reply, "fragmentation.bytes", memory.resident - memory.used);
 }
 
 static void memory_stats(struct gf_exec *x)

@@ -25,6 +25,7 @@
 #include "modules/keyspace/object.h"
 #include "modules/keyspace/stub.h"
 #include "modules/module.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/base/partitions/partition.h"
 #include "shards/base/partitions/plugin.h"
 #include "shards/execution/clients/auth.h"
@@ -323,12 +324,9 @@ void gf_modules_reply(struct gf_exec *x)
     gf_reply_array(x->reply, count);
     for (uint32_t cursor = 0; gf_modules_next(set, &cursor, &module);) {
         gf_reply_map(x->reply, 4);
-        gf_reply_bulk_text(x->reply, "name");
-        gf_reply_bulk_text(x->reply, module.name);
-        gf_reply_bulk_text(x->reply, "ver");
-        gf_reply_int(x->reply, module.version);
-        gf_reply_bulk_text(x->reply, "path");
-        gf_reply_bulk_text(x->reply, module.path);
+        gf_reply_field_text(x->reply, "name", module.name);
+        gf_reply_field_int(x->reply, "ver", module.version);
+        gf_reply_field_text(x->reply, "path", module.path);
         gf_reply_bulk_text(x->reply, "args");
         gf_reply_array(x->reply, 0);
     }

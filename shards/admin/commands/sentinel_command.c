@@ -15,18 +15,13 @@
 #include "protocol/version.h"
 #include "shards/admin/commands/info.h"
 #include "shards/admin/commands/office_command.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/admin/commands/topology.h"
 #include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
 #define COMMON_FIELDS 6u
-
-static void reply_text(struct gf_reply *reply, const char *name, const char *value)
-{
-    gf_reply_bulk_text(reply, name);
-    gf_reply_bulk_text(reply, value);
-}
 
 static void reply_number(struct gf_reply *reply, const char *name, uint64_t value)
 {
@@ -106,11 +101,11 @@ static void reply_common(struct gf_exec *x, struct instance instance)
 
     snprintf(address, sizeof(address), "%s:%u", host, instance.port);
     gf_topology_id(worker->server, instance.seat, 0, id);
-    reply_text(x->reply, "name", instance.name ? instance.name : address);
-    reply_text(x->reply, "ip", host);
+    gf_reply_field_text(x->reply, "name", instance.name ? instance.name : address);
+    gf_reply_field_text(x->reply, "ip", host);
     reply_number(x->reply, "port", instance.port);
-    reply_text(x->reply, "runid", id);
-    reply_text(x->reply, "flags", instance.flags);
+    gf_reply_field_text(x->reply, "runid", id);
+    gf_reply_field_text(x->reply, "flags", instance.flags);
     reply_number(x->reply, "down-after-milliseconds", worker->settings.cluster_election_timeout);
 }
 
@@ -128,7 +123,7 @@ static void reply_master(struct gf_exec *x)
 
     gf_reply_map(x->reply, COMMON_FIELDS + 5);
     reply_common(x, master);
-    reply_text(x->reply, "role-reported", "master");
+    gf_reply_field_text(x->reply, "role-reported", "master");
     reply_number(x->reply, "config-epoch", view->seats[view->last_leader].status.term);
     reply_number(x->reply, "num-slaves", (uint64_t)__builtin_popcount(replicas_of(view)));
     reply_number(x->reply, "num-other-sentinels", (uint64_t)__builtin_popcount(sentinels));
@@ -150,9 +145,10 @@ static void reply_replica(struct gf_exec *x, uint32_t seat)
 
     gf_reply_map(x->reply, COMMON_FIELDS + 6);
     reply_common(x, replica);
-    reply_text(x->reply, "role-reported", "slave");
-    reply_text(x->reply, "master-link-status", is_linked ? "ok" : "err");
-    reply_text(x->reply, "master-host", gf_cluster_seat_host(worker, view->last_leader).endpoint);
+    gf_reply_field_text(x->reply, "role-reported", "slave");
+    gf_reply_field_text(x->reply, "master-link-status", is_linked ? "ok" : "err");
+    gf_reply_field_text(x->reply, "master-host",
+                        gf_cluster_seat_host(worker, view->last_leader).endpoint);
     reply_number(x->reply, "master-port", gf_seat_port(&view->seats[view->last_leader]));
     reply_number(x->reply, "slave-priority", worker->settings.replica_priority);
     reply_number(x->reply, "slave-repl-offset", node->status.offset);

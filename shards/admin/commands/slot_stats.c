@@ -10,6 +10,7 @@
 #include "modules/registry.h"
 #include "modules/trait.h"
 #include "shards/admin/commands/key_walk.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/base/partitions/slot.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/settings/slot_metrics.h"
@@ -200,10 +201,8 @@ static void reply_row(struct gf_reply *reply, const struct stats_fanout *stats, 
     gf_reply_int(reply, slot);
     gf_reply_map(reply, shown);
     for (int column = 0; column < COLUMNS; column++) {
-        if (!query_shows(&stats->query, column))
-            continue;
-        gf_reply_bulk_text(reply, columns[column].name);
-        gf_reply_int(reply, figure_of(stats, slot, column));
+        if (query_shows(&stats->query, column))
+            gf_reply_field_int(reply, columns[column].name, figure_of(stats, slot, column));
     }
 }
 

@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/admin/commands/client_command.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/cluster/routing/listeners.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/dispatch/fanout_command.h"
@@ -345,8 +346,7 @@ static void client_trackinginfo(struct gf_exec *x)
     gf_reply_map(x->reply, 3);
     gf_reply_bulk_text(x->reply, "flags");
     reply_flags(x->reply, tracking);
-    gf_reply_bulk_text(x->reply, "redirect");
-    gf_reply_int(x->reply, tracking ? (int64_t)tracking->redirect : -1);
+    gf_reply_field_int(x->reply, "redirect", tracking ? (int64_t)tracking->redirect : -1);
     gf_reply_bulk_text(x->reply, "prefixes");
     reply_prefixes(x->reply, tracking);
 }
