@@ -133,19 +133,8 @@ void gf_info_latencystats(const struct gf_report *report, struct gf_buf *text)
 
     for (uint32_t row = 0; row < gf_registry_rows(registry); row++) {
         char name[64];
-        bool any = false;
 
-        for (uint32_t core = 0; core < report->cores_count; core++) {
-            const struct gf_histogram *histogram = report->cores[core]->commands[row].histogram;
-
-            if (!histogram)
-                continue;
-            if (!any)
-                memset(sum, 0, sizeof(*sum));
-            any = true;
-            gf_histogram_merge(sum, histogram);
-        }
-        if (!any || gf_histogram_count(sum) == 0)
+        if (gf_report_histogram(report, row, sum) == 0)
             continue;
         (void)gf_registry_row_name(registry, row, name);
         gf_info_line(text, "latency_percentiles_usec_%s:p50=%.3f,p99=%.3f,p99.9=%.3f", name,

@@ -10,6 +10,7 @@
 #include "modules/command/command.h"
 #include "modules/registry.h"
 #include "shards/admin/commands/reply_field.h"
+#include "shards/admin/commands/report.h"
 #include "shards/base/stats/latency.h"
 #include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/dispatch/session.h"
@@ -287,39 +288,6 @@ static void latency_reset(struct gf_exec *x)
 
 /* ---- LATENCY HISTOGRAM --------------------------------------------------------------------- */
 
-struct histogram_fanout {
-    struct gf_fanout_command fanout; /* first */
-    bool *wanted;                    /* by row id; owned */
-};
-
-/* One core's figures of every row. */
-struct histogram_slot {
-    struct gf_command_stats *stats; /* owned; the histograms stay the core's, readable by all */
-};
-
-static void histogram_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
-{
-    struct histogram_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
-    size_t size = gf_registry_rows_max(worker->plugins->registry) * sizeof(*slot->stats);
-
-    gf_timing_batch(worker); /* counts what ran just now */
-    slot->stats = memcpy(gf_alloc(GF_MEMORY_OTHER, size), worker->commands, size);
-}
-
-/* The histogram of a row over all cores. Returns how often it was called. */
-static uint64_t histogram_sum(const struct gf_fanout_command *fanout, uint32_t row,
-                              struct gf_histogram *ret_sum)
-{
-    memset(ret_sum, 0, sizeof(*ret_sum));
-    for (uint32_t core = 0; core < fanout->cores_count; core++) {
-        const struct histogram_slot *slot = gf_fanout_command_slot(fanout, core);
-
-        if (slot->stats[row].histogram)
-            gf_histogram_merge(ret_sum, slot->stats[row].histogram);
-    }
-    return gf_histogram_count(ret_sum);
-}
-
 static void reply_histogram(struct gf_reply *reply, const struct gf_histogram *histogram,
                             uint64_t calls)
 {
@@ -336,46 +304,6 @@ static void reply_histogram(struct gf_reply *reply, const struct gf_histogram *h
     }
 }
 
-static void histogram_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
-{
-    const struct histogram_fanout *histogram =
-        gf_container(fanout, struct histogram_fanout, fanout);
-    const struct gf_registry *registry = fanout->worker->plugins->registry;
-    struct gf_histogram *sum = gf_alloc(GF_MEMORY_OTHER, sizeof(*sum));
-    struct gf_reply_open map = gf_reply_map_open(reply);
-    uint64_t count = 0;
-
-    for (uint32_t row = 0; row < gf_registry_rows(registry); row++) {
-        uint64_t calls = histogram->wanted[row] ? histogram_sum(fanout, row, sum) : 0;
-        char name[64];
-
-        if (calls == 0)
-            continue;
-        count++;
-        gf_reply_bulk(reply, (struct gf_bytes){.data = name,
-                                               .size = gf_registry_row_name(registry, row, name)});
-        reply_histogram(reply, sum, calls);
-    }
-    gf_reply_close(reply, map, count);
-    gf_free(GF_MEMORY_OTHER, sum);
-}
-
-static void histogram_deinit(struct gf_fanout_command *fanout)
-{
-    for (uint32_t core = 0; core < fanout->cores_count; core++)
-        gf_free(GF_MEMORY_OTHER,
-                ((struct histogram_slot *)gf_fanout_command_slot(fanout, core))->stats);
-    gf_free(GF_MEMORY_OTHER, gf_container(fanout, struct histogram_fanout, fanout)->wanted);
-}
-
-static const struct gf_fanout_command_kind histogram_kind = {
-    .size = sizeof(struct histogram_fanout),
-    .slot_size = sizeof(struct histogram_slot),
-    .on_core = histogram_on_core,
-    .answer = histogram_answer,
-    .deinit = histogram_deinit,
-};
-
 /* A container's name stands for all its subcommands. */
 static void want_command(const struct gf_registry *registry, struct gf_bytes name, bool *wanted)
 {
@@ -388,18 +316,38 @@ static void want_command(const struct gf_registry *registry, struct gf_bytes nam
         wanted[gf_registry_row_id(registry, &row->subcommands[i])] = true;
 }
 
+static void histograms_write(const struct gf_report *report, uint64_t options,
+                             struct gf_reply *reply)
+{
+    const struct gf_registry *registry = report->worker->plugins->registry;
+    bool *wanted = gf_alloc_zero(GF_MEMORY_OTHER, gf_registry_rows_max(registry) * sizeof(*wanted));
+    struct gf_histogram *sum = gf_alloc(GF_MEMORY_OTHER, sizeof(*sum));
+    struct gf_reply_open map = gf_reply_map_open(reply);
+    uint64_t count = 0;
+
+    (void)options;
+    for (uint32_t i = 2; i < report->words_count; i++)
+        want_command(registry, report->words[i], wanted);
+    for (uint32_t row = 0; row < gf_registry_rows(registry); row++) {
+        bool is_wanted = wanted[row] || report->words_count == 2;
+        uint64_t calls = is_wanted ? gf_report_histogram(report, row, sum) : 0;
+        char name[64];
+
+        if (calls == 0)
+            continue;
+        count++;
+        gf_reply_bulk(reply, (struct gf_bytes){.data = name,
+                                               .size = gf_registry_row_name(registry, row, name)});
+        reply_histogram(reply, sum, calls);
+    }
+    gf_reply_close(reply, map, count);
+    gf_free(GF_MEMORY_OTHER, sum);
+    gf_free(GF_MEMORY_OTHER, wanted);
+}
+
 static void latency_histogram(struct gf_exec *x)
 {
-    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &histogram_kind);
-    uint32_t rows = gf_registry_rows_max(x->registry);
-    bool *wanted = gf_alloc_zero(GF_MEMORY_OTHER, rows * sizeof(*wanted));
-
-    gf_container(fanout, struct histogram_fanout, fanout)->wanted = wanted;
-    if (x->args->count == 2)
-        memset(wanted, 1, rows * sizeof(*wanted));
-    for (uint32_t i = 2; i < x->args->count; i++)
-        want_command(x->registry, x->args->words[i], wanted);
-    gf_fanout_command_start(fanout);
+    gf_report_gather_commands(x, histograms_write);
 }
 
 /* ---- rows ---------------------------------------------------------------------------------- */

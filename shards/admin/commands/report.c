@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/extent.h"
+#include "core/histogram.h"
 #include "core/text.h"
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
@@ -40,6 +41,7 @@ struct report_fanout {
     struct gf_fanout_command fanout; /* first */
     uint64_t options;
     uint32_t rounds_left;
+    bool has_only_commands;
     bool has_all_keys;            /* a script asks: struct gf_script_caller */
     struct gf_seat_query *others; /* or NULL; owned */
     void (*note_write)(struct gf_worker *worker, struct gf_buf *text); /* or NULL */
@@ -193,10 +195,14 @@ static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *f
         count_keys(worker, core, asked->has_all_keys);
         return;
     }
+    gf_timing_batch(worker); /* counts what ran just now */
+    core->commands =
+        memcpy(gf_alloc(GF_MEMORY_OTHER, commands_size), worker->commands, commands_size);
+    if (asked->has_only_commands)
+        return;
     if (asked->note_write && worker->core->id == 0)
         asked->note_write(worker, &asked->note);
     core->uncounted = worker->owned_count;
-    gf_timing_batch(worker); /* counts what ran just now */
     core->counters = worker->counters;
     core->counters.fields_expired += worker->key_counts.lookups.fields_expired;
     for (int rate = 0; rate < GF_RATES_COUNT; rate++)
@@ -211,8 +217,6 @@ static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *f
         core->script_errors = *worker->stats.script_errors;
     core->databases =
         gf_alloc_zero(GF_MEMORY_OTHER, worker->settings.databases * sizeof(*core->databases));
-    core->commands =
-        memcpy(gf_alloc(GF_MEMORY_OTHER, commands_size), worker->commands, commands_size);
     read_gauges(worker, core);
     count_channels(worker, core);
     count_keys(worker, core, asked->has_all_keys);
@@ -275,6 +279,22 @@ static void add_core(const struct gf_report *report, struct gf_report_core *sum,
                  gf_registry_rows(report->worker->plugins->registry));
 }
 
+static void report_sum(struct gf_report *report)
+{
+    const struct gf_worker *worker = report->worker;
+    struct gf_report_core *sum = &report->sum;
+
+    sum->databases =
+        gf_alloc_zero(GF_MEMORY_OTHER, worker->settings.databases * sizeof(*sum->databases));
+    sum->commands = gf_alloc_zero(GF_MEMORY_OTHER, gf_registry_rows_max(worker->plugins->registry) *
+                                                       sizeof(*sum->commands));
+    for (uint32_t core = 0; core < report->cores_count; core++)
+        add_core(report, sum, report->cores[core]);
+    for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++)
+        sum->channels[kind] = channels_of_all(report, kind);
+    report->shown = gf_conn_sees_one_core(report->conn) ? report->cores[worker->core->id] : sum;
+}
+
 static void report_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
     const struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
@@ -289,23 +309,17 @@ static void report_answer(struct gf_fanout_command *fanout, struct gf_reply *rep
         .cores = cores,
         .others = asked->others,
         .note = gf_buf_bytes(&asked->note),
+        .words = fanout->words,
+        .words_count = fanout->words_count,
     };
-    struct gf_report_core *sum = &report.sum;
 
-    sum->databases =
-        gf_alloc_zero(GF_MEMORY_OTHER, worker->settings.databases * sizeof(*sum->databases));
-    sum->commands = gf_alloc_zero(GF_MEMORY_OTHER, gf_registry_rows_max(worker->plugins->registry) *
-                                                       sizeof(*sum->commands));
-    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
         cores[core] = gf_fanout_command_slot(fanout, core);
-        add_core(&report, sum, cores[core]);
-    }
-    for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++)
-        sum->channels[kind] = channels_of_all(&report, kind);
-    report.shown = gf_conn_sees_one_core(fanout->conn) ? cores[worker->core->id] : sum;
+    if (!asked->has_only_commands)
+        report_sum(&report);
     asked->write(&report, asked->options, reply);
-    gf_free(GF_MEMORY_OTHER, sum->databases);
-    gf_free(GF_MEMORY_OTHER, sum->commands);
+    gf_free(GF_MEMORY_OTHER, report.sum.databases);
+    gf_free(GF_MEMORY_OTHER, report.sum.commands);
 }
 
 static void report_deinit(struct gf_fanout_command *fanout)
@@ -364,6 +378,36 @@ void gf_report_gather_noted(struct gf_exec *x,
 
     asked->note_write = note;
     gf_fanout_command_start(&asked->fanout);
+}
+
+void gf_report_gather_commands(struct gf_exec *x,
+                               void (*write)(const struct gf_report *report, uint64_t options,
+                                             struct gf_reply *reply))
+{
+    struct report_fanout *asked = report_create(x, write);
+
+    asked->has_only_commands = true;
+    gf_fanout_command_keep_words(&asked->fanout, x);
+    gf_fanout_command_start(&asked->fanout);
+}
+
+/* A histogram stays its core's, and is readable by all. */
+uint64_t gf_report_histogram(const struct gf_report *report, uint32_t row,
+                             struct gf_histogram *ret_sum)
+{
+    bool any = false;
+
+    for (uint32_t core = 0; core < report->cores_count; core++) {
+        const struct gf_histogram *histogram = report->cores[core]->commands[row].histogram;
+
+        if (!histogram)
+            continue;
+        if (!any)
+            memset(ret_sum, 0, sizeof(*ret_sum));
+        any = true;
+        gf_histogram_merge(ret_sum, histogram);
+    }
+    return any ? gf_histogram_count(ret_sum) : 0;
 }
 
 uint64_t gf_report_free_memory(const struct gf_report *report)

@@ -15,6 +15,7 @@
 
 struct gf_conn;
 struct gf_exec;
+struct gf_histogram;
 struct gf_reply;
 struct gf_seat_query;
 struct gf_settings;
@@ -62,6 +63,8 @@ struct gf_report {
     const struct gf_report_core *shown; /* whose keys the client sees: `sum`, or its core's */
     const struct gf_seat_query *others; /* after gf_report_await; otherwise NULL */
     struct gf_bytes note;               /* of gf_report_gather_noted */
+    const struct gf_bytes *words;       /* of the request, after gf_report_gather_commands */
+    uint32_t words_count;
 };
 
 /* gf_report_gather - gather a report, then `write` it; `options` is given to it, too. Called by a
@@ -75,6 +78,15 @@ void gf_report_gather_noted(struct gf_exec *x,
                             void (*note)(struct gf_worker *worker, struct gf_buf *text),
                             void (*write)(const struct gf_report *report, uint64_t options,
                                           struct gf_reply *reply));
+
+/* gf_report_gather_commands - a cheap report: only `commands` of each core, and no sum. */
+void gf_report_gather_commands(struct gf_exec *x,
+                               void (*write)(const struct gf_report *report, uint64_t options,
+                                             struct gf_reply *reply));
+
+/* gf_report_histogram - that of a row over all cores. Returns its calls; 0: ret_sum is unset. */
+uint64_t gf_report_histogram(const struct gf_report *report, uint32_t row,
+                             struct gf_histogram *ret_sum);
 
 /* gf_report_await - right after gf_report_gather: the report is written when the query is over.
  * Takes the query. */
