@@ -5,23 +5,11 @@
 #include "core/text.h"
 #include "shards/cluster/transport/resp.h"
 
-#define HEADER_SIZE_MAX (GF_I64_TEXT_MAX + 3)
-
 static bool has_room(struct gf_http_batch *batch, size_t size)
 {
     if (!batch->has_failed && gf_buf_try_reserve(&batch->bytes, size) != GF_OK)
         batch->has_failed = true;
     return !batch->has_failed;
-}
-
-static size_t header_format(char *to, char type, size_t number)
-{
-    size_t size = 1 + gf_u64_format(to + 1, number);
-
-    to[0] = type;
-    to[size++] = '\r';
-    to[size++] = '\n';
-    return size;
 }
 
 /* Adds a word that the caller fills in. Returns its place, or NULL. */
@@ -31,9 +19,9 @@ static char *word_reserve(struct gf_http_batch *batch, size_t size)
     char *word;
 
     batch->words_count++;
-    if (!has_room(batch, size + 2 * HEADER_SIZE_MAX))
+    if (!has_room(batch, size + 2 * GF_RESP_HEADER_SIZE_MAX))
         return NULL;
-    bytes->size += header_format(bytes->data + bytes->size, '$', size);
+    bytes->size += gf_resp_format_header(bytes->data + bytes->size, '$', size).size;
     word = bytes->data + bytes->size;
     bytes->size += size;
     gf_buf_add(bytes, GF_BYTES("\r\n"));
@@ -73,8 +61,8 @@ struct gf_bytes gf_http_batch_word(const struct gf_http_batch *batch, uint32_t i
 
 void gf_http_batch_end_command(struct gf_http_batch *batch)
 {
-    char header[HEADER_SIZE_MAX];
-    size_t size = header_format(header, '*', batch->words_count);
+    char header[GF_RESP_HEADER_SIZE_MAX];
+    size_t size = gf_resp_format_header(header, '*', batch->words_count).size;
 
     GF_ASSERT(batch->words_count > 0);
     if (has_room(batch, size)) {

@@ -152,15 +152,22 @@ struct gf_bytes gf_resp_next_text(struct gf_bytes *rest)
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
+struct gf_bytes gf_resp_format_header(char room[GF_RESP_HEADER_SIZE_MAX], char type,
+                                      uint64_t number)
+{
+    size_t size = 1 + gf_u64_format(room + 1, number);
+
+    room[0] = type;
+    room[size] = '\r';
+    room[size + 1] = '\n';
+    return (struct gf_bytes){.data = room, .size = size + 2};
+}
+
 void gf_resp_put_header(struct gf_chain *out, char type, uint64_t number)
 {
-    char *line = gf_chain_reserve(out, GF_I64_TEXT_MAX + 3);
-    size_t size = 1 + gf_u64_format(line + 1, number);
+    char *line = gf_chain_reserve(out, GF_RESP_HEADER_SIZE_MAX);
 
-    line[0] = type;
-    line[size] = '\r';
-    line[size + 1] = '\n';
-    gf_chain_commit(out, size + 2);
+    gf_chain_commit(out, gf_resp_format_header(line, type, number).size);
 }
 
 void gf_resp_put_word(struct gf_chain *out, struct gf_bytes word)

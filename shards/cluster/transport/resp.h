@@ -51,6 +51,12 @@ struct gf_bytes gf_resp_next(struct gf_bytes *rest);
 /* gf_resp_next_text - gf_resp_body of gf_resp_next. */
 struct gf_bytes gf_resp_next_text(struct gf_bytes *rest);
 
+#define GF_RESP_HEADER_SIZE_MAX (GF_I64_TEXT_MAX + 3)
+
+/* gf_resp_format_header - the line that begins an array ('*') or a word ('$'), in `room`. */
+struct gf_bytes gf_resp_format_header(char room[GF_RESP_HEADER_SIZE_MAX], char type,
+                                      uint64_t number);
+
 /* A request is a header with the number of its words, and each word. */
 void gf_resp_put_header(struct gf_chain *out, char type, uint64_t number);
 void gf_resp_put_word(struct gf_chain *out, struct gf_bytes word);

@@ -105,7 +105,7 @@ struct gf_bytes gf_courier_run(struct gf_courier *courier)
         (void)gf_courier_fail(courier, "there is no memory to read hints");
     if (client->bridge.has_overflowed || !gf_courier_goes_on(courier))
         gf_self_client_close(&courier->client);
-    courier->replies = gf_self_client_take_replies(client);
+    courier->replies = gf_bridge_take_replies(&client->bridge);
     return gf_buf_bytes(&courier->replies);
 }
 

@@ -1,14 +1,13 @@
 /* See sink.h. */
 #include "shards/services/from_redis/sink.h"
 
+#include "shards/cluster/transport/resp.h"
+
 void gf_sink_header(struct gf_sink *sink, char type, uint64_t number)
 {
-    char text[GF_I64_TEXT_MAX + 3] = {type};
-    size_t size = 1 + gf_u64_format(text + 1, number);
+    char room[GF_RESP_HEADER_SIZE_MAX];
 
-    text[size++] = '\r';
-    text[size++] = '\n';
-    sink->add(sink, (struct gf_bytes){.data = text, .size = size});
+    sink->add(sink, gf_resp_format_header(room, type, number));
 }
 
 void gf_sink_word(struct gf_sink *sink, struct gf_bytes word)

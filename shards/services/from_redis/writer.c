@@ -76,7 +76,7 @@ static struct gf_bytes label_next(struct gf_bytes *labels)
 /* The bridge may close while this pauses, so it takes the replies. */
 static void replies_check(struct gf_source_writer *writer)
 {
-    struct gf_buf replies = gf_self_client_take_replies(&writer->client);
+    struct gf_buf replies = gf_bridge_take_replies(&writer->client.bridge);
     struct gf_bytes rest = gf_buf_bytes(&replies);
     struct gf_bytes labels = gf_buf_bytes(&writer->labels);
     struct gf_bytes queued = {0}; /* the labels behind the last MULTI */

@@ -120,6 +120,15 @@ void gf_bridge_consume(struct gf_bridge *bridge)
     bridge->has_overflowed = false;
 }
 
+struct gf_buf gf_bridge_take_replies(struct gf_bridge *bridge)
+{
+    struct gf_buf replies = bridge->replies;
+
+    bridge->replies = (struct gf_buf){0};
+    bridge->whole_size = 0;
+    return replies;
+}
+
 /* ---- the driver ------------------------------------------------------------------------------ */
 
 static struct gf_bridge *bridge_woken(struct gf_driver *driver)

@@ -64,3 +64,6 @@ void gf_bridge_confirm(struct gf_bridge *bridge);
 /* gf_bridge_replies - the whole ones. gf_bridge_consume - drops them. */
 struct gf_bytes gf_bridge_replies(const struct gf_bridge *bridge);
 void gf_bridge_consume(struct gf_bridge *bridge);
+
+/* gf_bridge_take_replies - gives all that has come, when no more will. */
+struct gf_buf gf_bridge_take_replies(struct gf_bridge *bridge);

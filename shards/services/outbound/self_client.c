@@ -60,15 +60,6 @@ void gf_self_client_submit(struct gf_self_client *client, struct gf_buf *command
     pump_later(client);
 }
 
-struct gf_buf gf_self_client_take_replies(struct gf_self_client *client)
-{
-    struct gf_buf replies = client->bridge.replies;
-
-    client->bridge.replies = (struct gf_buf){0};
-    client->bridge.whole_size = 0;
-    return replies;
-}
-
 void gf_self_client_hang_up(struct gf_self_client *client)
 {
     client->closes = true;

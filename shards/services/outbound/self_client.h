@@ -26,9 +26,6 @@ void gf_self_client_submit(struct gf_self_client *client, struct gf_buf *command
 
 bool gf_self_client_is_busy(const struct gf_self_client *client);
 
-/* gf_self_client_take_replies - the caller owns them. */
-struct gf_buf gf_self_client_take_replies(struct gf_self_client *client);
-
 /* gf_self_client_hang_up - the connection ends soon. gf_self_client_close - a routine also waits
  * for that. Both may be repeated. */
 void gf_self_client_hang_up(struct gf_self_client *client);

@@ -8,21 +8,13 @@
 
 #define BUSY_NS 50000000u
 
-static void header_add(struct gf_buf *bytes, char type, uint64_t number)
-{
-    char text[GF_I64_TEXT_MAX + 3] = {type};
-    size_t size = 1 + gf_u64_format(text + 1, number);
-
-    text[size++] = '\r';
-    text[size++] = '\n';
-    gf_buf_add(bytes, (struct gf_bytes){text, size});
-}
-
 void gf_query_add(struct gf_query *query, const struct gf_bytes *words, uint32_t count)
 {
-    header_add(&query->bytes, '*', count);
+    char room[GF_RESP_HEADER_SIZE_MAX];
+
+    gf_buf_add(&query->bytes, gf_resp_format_header(room, '*', count));
     for (uint32_t i = 0; i < count; i++) {
-        header_add(&query->bytes, '$', words[i].size);
+        gf_buf_add(&query->bytes, gf_resp_format_header(room, '$', words[i].size));
         if (gf_buf_append(&query->bytes, words[i]) != GF_OK)
             gf_outflow_fail(query->outflow, "there is no memory for the name of a key");
         gf_buf_add(&query->bytes, GF_BYTES("\r\n"));
@@ -60,10 +52,7 @@ static struct gf_buf commands_run(struct gf_outflow *outflow, struct gf_bytes co
         if (!gf_outflow_wait(outflow))
             return bytes;
     }
-    bytes = bridge->replies;
-    bridge->replies = (struct gf_buf){0};
-    bridge->whole_size = 0;
-    return bytes;
+    return gf_bridge_take_replies(bridge);
 }
 
 void gf_query_run(struct gf_query *query)
