@@ -15,6 +15,7 @@
 #include "shards/base/settings/scope.h"
 #include "shards/base/settings/splice.h"
 #include "shards/execution/script_store/change.h"
+#include "shards/execution/script_store/library_record.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -59,16 +60,12 @@ static void log_remember(struct gf_worker *keeper, const struct gf_settings *fro
 static void record_write(struct gf_worker *keeper, const struct gf_option *row,
                          struct gf_bytes text, bool is_splice)
 {
-    struct gf_buf *entry =
-        gf_record_command(keeper, GF_LIBRARIES_PARTITION, RECORD_WORDS + is_splice);
     char name[64];
+    const struct gf_bytes words[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"),
+                                     gf_bytes_of(gf_option_public_name(row, name)), text,
+                                     GF_BYTES("SPLICE")};
 
-    gf_entry_add_word(entry, GF_BYTES("CONFIG"));
-    gf_entry_add_word(entry, GF_BYTES("SET"));
-    gf_entry_add_word(entry, gf_bytes_of(gf_option_public_name(row, name)));
-    gf_entry_add_word(entry, text);
-    if (is_splice)
-        gf_entry_add_word(entry, GF_BYTES("SPLICE"));
+    gf_library_record_words(keeper, NULL, words, RECORD_WORDS + is_splice);
 }
 
 /* The records of one change are in one entry. A change without a hunk gets an empty one, so that

@@ -68,10 +68,13 @@ static enum gf_message_id change_check(const struct gf_library_set *set,
 /* All its records are in one batch of the log, so a crash keeps all of them or none. */
 static void change_record(struct gf_worker *keeper, const struct gf_library_change *change)
 {
+    const struct gf_bytes flush[] = {GF_BYTES("FUNCTION"), GF_BYTES("FLUSH")};
+    const struct gf_bytes removal[] = {GF_BYTES("FUNCTION"), GF_BYTES("DELETE"), change->name};
+
     if (change->action == GF_LIBRARY_FLUSH && !gf_list_empty(&keeper->catalog->libraries.entries))
-        gf_library_record_flush(keeper, staged_of(change));
+        gf_library_record_words(keeper, staged_of(change), flush, GF_COUNT(flush));
     if (change->action == GF_LIBRARY_DELETE)
-        gf_library_record_delete(keeper, staged_of(change), change->name);
+        gf_library_record_words(keeper, staged_of(change), removal, GF_COUNT(removal));
     gf_library_record_all(keeper, staged_of(change), &change->added);
 }
 

@@ -65,22 +65,13 @@ void gf_library_record_into(struct gf_buf *entry, struct gf_entry_state *state,
     }
 }
 
-void gf_library_record_delete(struct gf_worker *keeper, struct gf_staged_entry **staged,
-                              struct gf_bytes name)
+void gf_library_record_words(struct gf_worker *keeper, struct gf_staged_entry **staged,
+                             const struct gf_bytes *words, uint32_t count)
 {
-    struct gf_buf *entry = record_begin(keeper, staged, 3);
+    struct gf_buf *entry = record_begin(keeper, staged, count);
 
-    gf_entry_add_word(entry, GF_BYTES("FUNCTION"));
-    gf_entry_add_word(entry, GF_BYTES("DELETE"));
-    gf_entry_add_word(entry, name);
-}
-
-void gf_library_record_flush(struct gf_worker *keeper, struct gf_staged_entry **staged)
-{
-    struct gf_buf *entry = record_begin(keeper, staged, 2);
-
-    gf_entry_add_word(entry, GF_BYTES("FUNCTION"));
-    gf_entry_add_word(entry, GF_BYTES("FLUSH"));
+    for (uint32_t i = 0; i < count; i++)
+        gf_entry_add_word(entry, words[i]);
 }
 
 static bool function_parse(const struct gf_bytes *words, struct gf_lua_function *ret_function)

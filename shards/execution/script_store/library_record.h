@@ -24,9 +24,10 @@ struct gf_worker;
 /* Called while the log is on. Without `staged`, they write to the log itself. */
 void gf_library_record_all(struct gf_worker *keeper, struct gf_staged_entry **staged,
                            const struct gf_library_set *set);
-void gf_library_record_delete(struct gf_worker *keeper, struct gf_staged_entry **staged,
-                              struct gf_bytes name);
-void gf_library_record_flush(struct gf_worker *keeper, struct gf_staged_entry **staged);
+
+/* gf_library_record_words - any command in the keeper's log, also of scripts or settings. */
+void gf_library_record_words(struct gf_worker *keeper, struct gf_staged_entry **staged,
+                             const struct gf_bytes *words, uint32_t count);
 
 /* gf_library_record_into - as gf_library_record_all, into an entry that is in no log. */
 void gf_library_record_into(struct gf_buf *entry, struct gf_entry_state *state,

@@ -2,6 +2,7 @@
 #include "shards/execution/script_store/script_record.h"
 
 #include "shards/execution/script_store/catalog.h"
+#include "shards/execution/script_store/library_record.h"
 #include "shards/execution/script_store/script_change.h"
 #include "shards/worker.h"
 
@@ -20,14 +21,6 @@ bool gf_script_record_is_on(const struct gf_worker *keeper)
            gf_journal_room(keeper->durable.journal) == SIZE_MAX;
 }
 
-static void words_write(struct gf_worker *keeper, const struct gf_bytes *words, uint32_t count)
-{
-    struct gf_buf *entry = gf_record_command(keeper, GF_LIBRARIES_PARTITION, count);
-
-    for (uint32_t i = 0; i < count; i++)
-        gf_entry_add_word(entry, words[i]);
-}
-
 static void script_write(struct gf_worker *keeper, const struct gf_script_text *script, bool pins,
                          const struct gf_script_text *evicted)
 {
@@ -36,16 +29,16 @@ static void script_write(struct gf_worker *keeper, const struct gf_script_text *
                                     evicted ? evicted->program.name : GF_BYTES("")};
 
     if (pins)
-        words_write(keeper, load, GF_COUNT(load));
+        gf_library_record_words(keeper, NULL, load, GF_COUNT(load));
     else
-        words_write(keeper, eval, EVAL_WORDS + (evicted != NULL));
+        gf_library_record_words(keeper, NULL, eval, EVAL_WORDS + (evicted != NULL));
 }
 
 static void flush_write(struct gf_worker *keeper)
 {
     const struct gf_bytes words[] = {GF_BYTES("SCRIPT"), GF_BYTES("FLUSH")};
 
-    words_write(keeper, words, GF_COUNT(words));
+    gf_library_record_words(keeper, NULL, words, GF_COUNT(words));
 }
 
 static void list_write(struct gf_worker *keeper, enum gf_cached_state state)
