@@ -259,7 +259,6 @@ gf_library(shards
   cluster/transport/resp.c
   cluster/transport/seat_query.c
   cluster/transport/served.c
-  cluster/transport/stream.c
 
   cluster/one_leader/admit.c
   cluster/one_leader/conversion.c

@@ -1,4 +1,4 @@
-/* Any frames at either end of a relay that carries streams (transport/stream.h): the connections
+/* Any frames at either end of a relay that carries streams (transport/circuit.h): the connections
  * stay valid, every stream ends once, and nothing is left behind.
  *
  * The first byte chooses the end: an odd one serves ("s"), an even one calls ("d"). Each step after
@@ -17,7 +17,6 @@
 #include "shards/cluster/peers/state.h"
 #include "shards/cluster/peers/wire.h"
 #include "shards/cluster/transport/state.h"
-#include "shards/cluster/transport/stream.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/server.h"
 #include "shards/shutdown.h"
@@ -66,6 +65,11 @@ static const struct gf_bytes bodies[] = {
     TEXT(""),
 };
 
+struct stream {
+    struct gf_circuit *circuit; /* or NULL */
+    bool is_open;
+};
+
 static struct run {
     struct gf_server server;
     struct gf_driver_ops ops; /* with a clock that stands still */
@@ -73,8 +77,8 @@ static struct run {
     struct gf_identity identity;
     struct gf_peers peers;
     struct gf_relay *relay;
-    int fd;                             /* the other end of its socket */
-    struct gf_stream *streams[STREAMS]; /* of the caller; or NULL */
+    int fd;                         /* the other end of its socket */
+    struct stream streams[STREAMS]; /* of the caller */
 } run;
 
 static void turn(void)
@@ -90,36 +94,39 @@ static void turn(void)
         gf_conn_check(gf_container(link, struct gf_conn, link));
 }
 
-static void assert_open(void *owner)
+static void stream_writable(void *owner)
 {
-    struct gf_stream **stream = (struct gf_stream **)owner;
+    struct stream *stream = owner;
 
-    GF_ASSERT(*stream && gf_stream_is_open(*stream));
+    GF_ASSERT(stream->circuit);
+    stream->is_open = true;
 }
 
 static void stream_received(void *owner, struct gf_bytes bytes)
 {
     (void)bytes;
-    assert_open(owner);
+    GF_ASSERT(((struct stream *)owner)->is_open);
 }
 
-static void stream_ended(void *owner)
+static void stream_ended(void *owner, bool may_have_run)
 {
-    struct gf_stream **stream = (struct gf_stream **)owner;
+    struct stream *stream = owner;
 
-    GF_ASSERT(*stream);
-    *stream = NULL;
+    (void)may_have_run;
+    GF_ASSERT(stream->circuit);
+    *stream = (struct stream){0};
 }
 
-static void stream_use(struct gf_stream **stream, uint8_t detail)
+static void stream_use(struct stream *stream, uint8_t detail)
 {
-    static const struct gf_stream_hooks hooks = {assert_open, stream_received, stream_ended};
+    static const struct gf_circuit_hooks hooks = {stream_received, stream_ended};
 
-    if (!*stream) {
-        *stream = gf_stream_open(run.worker, SEAT, &hooks, (void *)stream);
-    } else if (gf_stream_is_open(*stream)) {
-        gf_chain_append(gf_stream_out(*stream), bodies[detail % GF_COUNT(bodies)]);
-        gf_stream_hold(*stream, detail % 2);
+    if (!stream->circuit) {
+        stream->circuit = gf_circuit_open_stream(gf_relay_to_seat(run.worker, SEAT), &hooks,
+                                                 stream_writable, stream);
+    } else if (stream->is_open) {
+        gf_chain_append(gf_circuit_out(stream->circuit), bodies[detail % GF_COUNT(bodies)]);
+        gf_circuit_hold(stream->circuit, detail % 2);
     }
 }
 
@@ -159,8 +166,8 @@ static void steps_play(const uint8_t *at, const uint8_t *end)
         } else if (what == USE) {
             stream_use(&run.streams[number], detail);
         } else {
-            gf_stream_close(run.streams[number]);
-            run.streams[number] = NULL;
+            gf_circuit_close(run.streams[number].circuit);
+            run.streams[number] = (struct stream){0};
         }
     }
 }
@@ -238,7 +245,7 @@ static void run_end(void)
     }
     GF_ASSERT(worker->streams_count == 0);
     for (uint32_t i = 0; i < STREAMS; i++)
-        GF_ASSERT(!run.streams[i]);
+        GF_ASSERT(!run.streams[i].circuit);
     gf_relays_stop(worker);
     worker->peers = NULL;
     for (uint32_t i = 0; !gf_listeners_stopped(worker) || !gf_shutdown_is_quiet(worker); i++) {

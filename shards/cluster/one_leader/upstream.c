@@ -6,6 +6,7 @@
 #include "shards/cluster/one_leader/state.h"
 #include "shards/cluster/one_leader/tunnel_request.h"
 #include "shards/cluster/peers/peers.h"
+#include "shards/cluster/transport/relay.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/requests/pipeline.h"
 #include "shards/worker.h"
@@ -54,7 +55,7 @@ static void stall_end(struct gf_upstream *upstream)
 {
     upstream->stalled = false;
     upstream->conn->send.op.done = upstream->worker->conn_hooks->sent;
-    gf_stream_hold(upstream->stream, false);
+    gf_circuit_hold(upstream->stream, false);
 }
 
 /* Completes the client's sends while its upstream is stalled. */
@@ -71,7 +72,7 @@ static void stall_begin(struct gf_upstream *upstream)
 {
     upstream->stalled = true;
     upstream->conn->send.op.done = client_sent;
-    gf_stream_hold(upstream->stream, true);
+    gf_circuit_hold(upstream->stream, true);
 }
 
 /* ---- the end ------------------------------------------------------------------------------- */
@@ -92,7 +93,7 @@ static void close_start(struct gf_upstream *upstream)
     upstream->conn = NULL;
     upstream->worker->gate->closing_count++;
     gf_list_remove(&upstream->link);
-    gf_stream_close(upstream->stream);
+    gf_circuit_close(upstream->stream);
     gf_core_defer(upstream->worker->core, GF_PHASE_LAST, &upstream->closed);
 }
 
@@ -161,7 +162,7 @@ void gf_upstream_look(struct gf_upstream *upstream)
 
 bool gf_upstream_is_ready(const struct gf_upstream *upstream)
 {
-    return upstream->has_connected && gf_stream_unsent(upstream->stream) < WINDOW_SIZE;
+    return upstream->has_connected && gf_circuit_unsent(upstream->stream) < WINDOW_SIZE;
 }
 
 void gf_upstream_send(struct gf_upstream *upstream, const struct gf_bytes *words, uint32_t count)
@@ -171,7 +172,7 @@ void gf_upstream_send(struct gf_upstream *upstream, const struct gf_bytes *words
     GF_ASSERT(upstream->has_connected);
     if (!upstream->placeholder)
         placeholder_begin(upstream);
-    gf_reply_init(&request, gf_stream_out(upstream->stream), 2);
+    gf_reply_init(&request, gf_circuit_out(upstream->stream), 2);
     gf_reply_array(&request, count);
     for (uint32_t i = 0; i < count; i++)
         gf_reply_bulk(&request, words[i]);
@@ -262,24 +263,25 @@ static void stream_writable(void *owner)
 }
 
 /* If it has never opened, the waiting request dials again at the next look. */
-static void stream_ended(void *owner)
+static void stream_ended(void *owner, bool may_have_run)
 {
     struct gf_upstream *upstream = owner;
 
+    (void)may_have_run; /* whatever was sent may have */
     upstream->stream = NULL;
     if (upstream->has_connected)
         gf_upstream_end(upstream);
 }
 
-static const struct gf_stream_hooks stream_hooks = {
-    .writable = stream_writable, .received = stream_received, .ended = stream_ended};
+static const struct gf_circuit_hooks stream_hooks = {stream_received, stream_ended};
 
 void gf_upstream_dial(struct gf_upstream *upstream)
 {
     GF_ASSERT(!upstream->has_connected);
     if (!upstream->stream)
         upstream->stream =
-            gf_stream_open(upstream->worker, upstream->seat, &stream_hooks, upstream);
+            gf_circuit_open_stream(gf_relay_to_seat(upstream->worker, upstream->seat),
+                                   &stream_hooks, stream_writable, upstream);
 }
 
 void gf_upstream_open(struct gf_conn *conn, uint32_t seat)

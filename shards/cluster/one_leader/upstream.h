@@ -17,7 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "shards/cluster/transport/stream.h"
+#include "shards/cluster/transport/circuit.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/envelope.h"
 
@@ -26,7 +26,7 @@ struct gf_upstream {
     struct gf_worker *worker;
     struct gf_conn *conn; /* NULL: it is closing */
     uint32_t seat;
-    struct gf_stream *stream; /* NULL between two attempts to connect; owned */
+    struct gf_circuit *stream; /* NULL between two attempts to connect; owned */
     bool has_connected;
     uint64_t alive_ns; /* when it was opened; once connected, when it last looked healthy */
     struct gf_op closed;

@@ -8,6 +8,7 @@
 #include "core/alloc.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/cluster/peers/state.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/state.h"
 #include "shards/worker.h"
@@ -29,6 +30,8 @@ struct gf_circuit {
     bool has_begun;   /* ... and this owner's terms */
     bool is_finished; /* FINISH follows `out` */
     bool is_held;
+    bool is_opening;               /* a stream, before its first grant */
+    struct gf_timer patience;      /* runs while such a one has an owner */
     struct gf_relay_credit credit; /* without a limit, unless it is a stream */
     struct gf_chain out;
     struct gf_resp_scanner scanner;
@@ -115,6 +118,7 @@ static void circuit_destroy(struct gf_circuit *circuit)
         gf_list_remove(&circuit->idle_link);
         relay->idle_count--;
     }
+    gf_timer_stop(relay->worker->core, &circuit->patience);
     gf_relay_withdraw(&circuit->sender);
     gf_relay_table_set(&relay->circuits, circuit->number, NULL);
     if (circuit->number < relay->free_number)
@@ -145,6 +149,32 @@ struct gf_circuit *gf_circuit_open(struct gf_relay *relay, const struct gf_circu
     return circuit;
 }
 
+/* Ends it from this side. The frames of the relay are intact, so its other circuits go on. */
+static void circuit_abort(struct gf_circuit *circuit)
+{
+    const struct gf_circuit_hooks *hooks = circuit->hooks;
+    void *owner = circuit->owner;
+
+    gf_circuit_close(circuit);
+    hooks->ended(owner, true);
+}
+
+/* The connection may be dead, or its node may only pause. So the streams that are open keep it, and
+ * the next one gets a new relay. */
+static void patience_fired(struct gf_timer *timer)
+{
+    struct gf_circuit *circuit = gf_container(timer, struct gf_circuit, patience);
+    struct gf_relay *relay = circuit->relay;
+
+    if (gf_relay_is_hung(relay)) {
+        gf_relay_retire(relay);
+        circuit_abort(circuit);
+        return;
+    }
+    gf_relay_probe(relay);
+    gf_timer_start(relay->worker->core, timer, relay->worker->peers->patience_ns);
+}
+
 struct gf_circuit *gf_circuit_open_stream(struct gf_relay *relay,
                                           const struct gf_circuit_hooks *hooks,
                                           void (*writable)(void *owner), void *owner)
@@ -155,6 +185,10 @@ struct gf_circuit *gf_circuit_open_stream(struct gf_relay *relay,
     GF_ASSERT(gf_relay_has_streams(relay) && !circuit->is_created);
     circuit->writable = writable;
     circuit->credit = (struct gf_relay_credit){.peer = GF_RELAY_GRANT_SIZE};
+    circuit->is_opening = true;
+    circuit->patience.fired = patience_fired;
+    gf_relay_probe(relay);
+    gf_timer_start(relay->worker->core, &circuit->patience, relay->worker->peers->patience_ns);
     return circuit;
 }
 
@@ -202,6 +236,7 @@ void gf_circuit_close(struct gf_circuit *circuit)
         return;
     }
     circuit->hooks = NULL;
+    gf_timer_stop(circuit->relay->worker->core, &circuit->patience);
     gf_relay_withdraw(&circuit->sender);
     gf_chain_clear(&circuit->out);
     gf_relay_signal(circuit->relay, GF_RELAY_CLOSE, circuit->number);
@@ -239,16 +274,12 @@ static bool reply_keep(struct gf_circuit *circuit, struct gf_bytes bytes)
     return gf_buf_append(&circuit->in, bytes) == GF_OK;
 }
 
-/* The frames of the relay are intact, so its other circuits go on. */
 static void reply_refuse(struct gf_circuit *circuit)
 {
-    const struct gf_circuit_hooks *hooks = circuit->hooks;
-
     gf_incident_log(circuit->relay->worker, GF_INCIDENT_PEER, "cluster: a reply of a node is %s",
                     circuit->scanner.is_broken ? "malformed" : "too large");
     gf_buf_deinit(&circuit->in);
-    gf_circuit_close(circuit);
-    hooks->ended(circuit->owner, true);
+    circuit_abort(circuit);
 }
 
 /* The circuit stays until the other end has answered its CLOSE. */
@@ -257,7 +288,9 @@ static const char *stream_receive(struct gf_circuit *circuit, struct gf_bytes by
     if (bytes.size > circuit->credit.peer)
         return "it sends without credit";
     circuit->credit.peer -= bytes.size;
-    if (circuit->hooks)
+    if (circuit->hooks && circuit->is_opening)
+        circuit_abort(circuit); /* it speaks out of turn */
+    else if (circuit->hooks)
         circuit->hooks->replied(circuit->owner, bytes);
     if (circuit->hooks && !circuit->is_held)
         gf_relay_grant(circuit->relay, circuit->number, &circuit->credit);
@@ -270,6 +303,8 @@ void gf_circuit_granted(struct gf_relay *relay, uint32_t number)
 
     if (!circuit || !circuit->is_created || !circuit->hooks)
         return;
+    circuit->is_opening = false;
+    gf_timer_stop(relay->worker->core, &circuit->patience);
     circuit->credit.own += GF_RELAY_GRANT_SIZE;
     if (gf_chain_empty(&circuit->out))
         circuit->writable(circuit->owner);

@@ -7,6 +7,11 @@
  * Failure: `ended` tells whether the unanswered requests may have run. Nothing is sent twice. A
  * reply that is no RESP, or is above the output limit of clients, ends its circuit.
  *
+ * A *stream* is a circuit of a cluster with one leader that carries the bytes of a whole
+ * connection. Over there its session is `from_peer` and `authenticated`, and neither protected-mode
+ * nor maxclients applies to it. Each direction has credit (state.h), so an end that does not read
+ * holds up only its own stream.
+ *
  * No hook runs inside a call of this header.
  */
 #pragma once
@@ -54,7 +59,9 @@ struct gf_circuit *gf_circuit_open(struct gf_relay *relay, const struct gf_circu
                                    const struct gf_circuit_hooks *hooks, void *owner);
 
 /* gf_circuit_open_stream - on a relay to a seat. `writable` tells that it has opened, or that all
- * it was given has left. */
+ * it was given has left. It takes no bytes before it has opened, so a node that hangs gets no
+ * request of a new client. One that does not open ends within about two election timeouts, unless
+ * one of the nodes is busy. */
 struct gf_circuit *gf_circuit_open_stream(struct gf_relay *relay,
                                           const struct gf_circuit_hooks *hooks,
                                           void (*writable)(void *owner), void *owner);

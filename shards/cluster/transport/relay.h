@@ -35,7 +35,7 @@ void gf_relays_follow(struct gf_worker *worker, const struct gf_cluster_map *old
 struct gf_relay *gf_relay_to(struct gf_worker *worker, uint16_t node);
 struct gf_relay *gf_relay_to_self(struct gf_worker *worker);
 
-/* gf_relay_to_seat - for streams (stream.h). gf_relay_retire - the next stream gets a new relay,
+/* gf_relay_to_seat - for streams (circuit.h). gf_relay_retire - the next stream gets a new relay,
  * and this one ends with its last circuit. */
 struct gf_relay *gf_relay_to_seat(struct gf_worker *worker, uint32_t seat);
 void gf_relay_retire(struct gf_relay *relay);

@@ -3,15 +3,16 @@
 
 #include "core/alloc.h"
 #include "core/text.h"
+#include "shards/cluster/transport/circuit.h"
+#include "shards/cluster/transport/relay.h"
 #include "shards/cluster/transport/resp.h"
-#include "shards/cluster/transport/stream.h"
 #include "shards/worker.h"
 
 #define REPLY_SIZE_MAX (64u << 10)
 
 struct asked_seat {
     struct gf_seat_query *query;
-    struct gf_stream *stream; /* until the reply; or NULL; owned */
+    struct gf_circuit *stream; /* until the reply; or NULL; owned */
     struct gf_resp_scanner scanner;
     struct gf_buf reply;
     bool is_asked;
@@ -30,7 +31,7 @@ static void seat_writable(void *owner)
     struct asked_seat *seat = owner;
 
     if (!seat->is_asked)
-        gf_chain_append(gf_stream_out(seat->stream), seat->query->request);
+        gf_chain_append(gf_circuit_out(seat->stream), seat->query->request);
     seat->is_asked = true;
 }
 
@@ -45,20 +46,20 @@ static void seat_received(void *owner, struct gf_bytes bytes)
     if (!is_bad && size == 0)
         return;
     seat->has_answered = !is_bad;
-    gf_stream_close(seat->stream);
+    gf_circuit_close(seat->stream);
     seat->stream = NULL;
 }
 
 /* The link to that node tells the operator why. */
-static void seat_ended(void *owner)
+static void seat_ended(void *owner, bool may_have_run)
 {
     struct asked_seat *seat = owner;
 
+    (void)may_have_run; /* it is not asked again */
     seat->stream = NULL;
 }
 
-static const struct gf_stream_hooks seat_hooks = {
-    .writable = seat_writable, .received = seat_received, .ended = seat_ended};
+static const struct gf_circuit_hooks seat_hooks = {seat_received, seat_ended};
 
 struct gf_seat_query *gf_seat_query_create(struct gf_worker *worker, struct gf_bytes request,
                                            uint64_t patience_ns)
@@ -71,7 +72,8 @@ struct gf_seat_query *gf_seat_query_create(struct gf_worker *worker, struct gf_b
     for (uint32_t i = 0; i < view->seats_count; i++) {
         query->seats[i] = (struct asked_seat){.query = query};
         if (i != view->self && view->seats[i].connected)
-            query->seats[i].stream = gf_stream_open(worker, i, &seat_hooks, &query->seats[i]);
+            query->seats[i].stream = gf_circuit_open_stream(
+                gf_relay_to_seat(worker, i), &seat_hooks, seat_writable, &query->seats[i]);
     }
     return query;
 }
@@ -79,7 +81,7 @@ struct gf_seat_query *gf_seat_query_create(struct gf_worker *worker, struct gf_b
 void gf_seat_query_destroy(struct gf_seat_query *query)
 {
     for (uint32_t i = 0; query && i < GF_SEATS_MAX; i++) {
-        gf_stream_close(query->seats[i].stream);
+        gf_circuit_close(query->seats[i].stream);
         gf_buf_deinit(&query->seats[i].reply);
     }
     gf_free(GF_MEMORY_OTHER, query);

@@ -8,7 +8,7 @@
  * The terms of CREATE and REUSE are the client (8 bytes), the version (8), waited_ms (4), the
  * database (2), the flags (1), waited_since_us (8) and the user (8).
  *
- * On a relay between two seats, all circuits are streams (stream.h). Their terms mean nothing, and
+ * On a relay between two seats, all circuits are streams (circuit.h). Their terms mean nothing, and
  * each end sends only as many bytes as the other has granted, GF_RELAY_GRANT_SIZE at a time. The
  * server may send that much from the start. Its first grant tells the caller that it is open.
  */

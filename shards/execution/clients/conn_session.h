@@ -58,7 +58,7 @@ struct gf_session {
     bool is_courier;          /* ... and carries hints, which no limit for clients may hold up */
     bool from_peer;           /* another node of the cluster opened it */
     bool is_circuit;          /* ... as a circuit of a relay, without a socket (transport/) */
-    bool is_stream;           /* ... or as a stream on one (transport/stream.h) */
+    bool is_stream;           /* ... or as a stream on one (transport/circuit.h) */
     bool read_only;           /* READONLY: a follower may answer its reads               */
     bool needs_tls;           /* came in on a port that takes no plain clients */
     uint32_t waited_ms;       /* of a circuit: its blocking command has waited so long elsewhere */

@@ -1,5 +1,5 @@
 /* Both ends of streams, with the test at the other end of their relay. */
-#include "shards/cluster/transport/stream.h"
+#include "shards/cluster/transport/circuit.h"
 
 #include <criterion/criterion.h>
 #include <sys/socket.h>
@@ -321,13 +321,14 @@ Test(seat_stream, other_circuits_have_no_grants)
 /* ---- the calling end ------------------------------------------------------------------------- */
 
 struct user {
-    struct gf_stream *stream; /* NULL: it has ended */
+    struct gf_circuit *stream; /* NULL: it has ended */
+    bool is_open;
     size_t size;
 };
 
 static void user_writable(void *owner)
 {
-    cr_assert(gf_stream_is_open(((struct user *)owner)->stream));
+    ((struct user *)owner)->is_open = true;
 }
 
 static void user_received(void *owner, struct gf_bytes bytes)
@@ -335,16 +336,19 @@ static void user_received(void *owner, struct gf_bytes bytes)
     ((struct user *)owner)->size += bytes.size;
 }
 
-static void user_ended(void *owner)
+static void user_ended(void *owner, bool may_have_run)
 {
+    (void)may_have_run;
     ((struct user *)owner)->stream = NULL;
 }
 
 static void user_open(struct user *user)
 {
-    static const struct gf_stream_hooks hooks = {user_writable, user_received, user_ended};
+    static const struct gf_circuit_hooks hooks = {user_received, user_ended};
 
-    *user = (struct user){.stream = gf_stream_open(relays.worker, SEAT, &hooks, user)};
+    *user = (struct user){0};
+    user->stream =
+        gf_circuit_open_stream(gf_relay_to_seat(relays.worker, SEAT), &hooks, user_writable, user);
 }
 
 /* As after its handshake. The test hands it what arrives. */
@@ -373,19 +377,34 @@ Test(seat_stream, held_one_gives_no_credit)
     user_open(&user);
     while (frame_take() != GF_RELAY_CREATE)
         continue;
-    cr_assert_not(gf_stream_is_open(user.stream));
+    cr_assert_not(user.is_open);
     cr_assert_null(frame_give(relay, GF_RELAY_MORE_REQUESTS, 0, GF_BYTES("")));
-    gf_stream_hold(user.stream, true);
+    gf_circuit_hold(user.stream, true);
     while (user.size < GRANT)
         cr_assert_null(
             frame_give(relay, GF_RELAY_REPLIES, 0, (struct gf_bytes){zeros, sizeof(zeros)}));
-    gf_chain_append(gf_stream_out(user.stream), GF_BYTES("PING\n"));
+    gf_chain_append(gf_circuit_out(user.stream), GF_BYTES("PING\n"));
     TAKE_UNTIL(seen[0].size > 0);
     cr_expect_eq(seen[0].grants_count, 0);
     cr_expect_not_null(frame_give(relay, GF_RELAY_REPLIES, 0, GF_BYTES("x")));
-    gf_stream_hold(user.stream, false);
+    gf_circuit_hold(user.stream, false);
     cr_expect_eq(frame_take(), GF_RELAY_MORE_REPLIES);
-    gf_stream_close(user.stream);
+    gf_circuit_close(user.stream);
+    close(fd);
+}
+
+Test(seat_stream, reply_before_the_first_grant_ends_it)
+{
+    struct gf_relay *relay = seat_call();
+    struct user user;
+
+    user_open(&user);
+    while (frame_take() != GF_RELAY_CREATE)
+        continue;
+    cr_assert_null(frame_give(relay, GF_RELAY_REPLIES, 0, GF_BYTES("x")));
+    cr_expect_null(user.stream);
+    cr_expect_eq(user.size, 0);
+    cr_expect_eq(frame_take(), GF_RELAY_CLOSE);
     close(fd);
 }
 
@@ -399,7 +418,7 @@ Test(seat_stream, new_link_gets_a_new_relay_and_the_old_one_ends_with_its_last_s
     cr_assert_neq(gf_relay_to_seat(relays.worker, SEAT), relay);
     relay_tick();
     cr_assert_eq(gf_relays_count(relays.worker), 1);
-    gf_stream_close(user.stream);
+    gf_circuit_close(user.stream);
     relay_tick();
     cr_expect_eq(gf_relays_count(relays.worker), 0);
     close(fd);
@@ -414,7 +433,7 @@ Test(seat_stream, reset_drops_the_requests_that_have_not_left)
     while (frame_take() != GF_RELAY_CREATE)
         continue;
     cr_assert_null(frame_give(relay, GF_RELAY_MORE_REQUESTS, 0, GF_BYTES("")));
-    gf_chain_append(gf_stream_out(user.stream), GF_BYTES("INCR n\n"));
+    gf_chain_append(gf_circuit_out(user.stream), GF_BYTES("INCR n\n"));
     gf_relay_pump(relay);
     gf_relays_reset(relays.worker, SEAT);
     cr_expect_null(user.stream);
@@ -480,9 +499,9 @@ Test(seat_stream, random_frames_leave_no_stream_without_its_end)
 
             if (!user->stream)
                 user_open(user);
-            if (gf_stream_is_open(user->stream)) {
-                gf_chain_append(gf_stream_out(user->stream), (struct gf_bytes){zeros, 60000});
-                gf_stream_hold(user->stream, gf_random_next(&seed) % 2);
+            if (user->is_open) {
+                gf_chain_append(gf_circuit_out(user->stream), (struct gf_bytes){zeros, 60000});
+                gf_circuit_hold(user->stream, gf_random_next(&seed) % 2);
             }
             output_discard();
         } while (!random_frame_give(relay, &seed));
