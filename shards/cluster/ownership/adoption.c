@@ -212,11 +212,10 @@ static void commands_send(struct gf_adoption *adoption)
 
 static void heritage_ask(struct gf_adoption *adoption);
 
-static void heritage_replied(void *owner, struct gf_bytes reply)
+static void heritage_answered(void *owner, struct gf_bytes reply)
 {
     struct gf_adoption *adoption = owner;
 
-    gf_circuit_close(adoption->circuit);
     adoption->circuit = NULL;
     if (gf_resp_is(reply, '$') && !gf_resp_is_null(reply)) {
         gf_buf_add(&adoption->heritage, gf_resp_body(reply));
@@ -225,25 +224,16 @@ static void heritage_replied(void *owner, struct gf_bytes reply)
     heritage_ask(adoption);
 }
 
-static void heritage_ended(void *owner, bool may_have_run)
-{
-    struct gf_adoption *adoption = owner;
-
-    (void)may_have_run; /* it only reads */
-    adoption->circuit = NULL;
-    heritage_ask(adoption);
-}
-
-static const struct gf_circuit_hooks heritage_hooks = {heritage_replied, heritage_ended};
-
 static void patience_fired(struct gf_timer *timer)
 {
     struct gf_adoption *adoption = gf_container(timer, struct gf_adoption, patience);
 
-    if (adoption->stage == INHERITING)
-        heritage_replied(adoption, GF_BYTES(""));
-    else if (!adoption->circuit && !is_stopping(adoption->worker))
+    if (adoption->stage == INHERITING) {
+        gf_circuit_close(adoption->circuit);
+        heritage_answered(adoption, GF_BYTES(""));
+    } else if (!adoption->circuit && !is_stopping(adoption->worker)) {
         commands_send(adoption);
+    }
 }
 
 /* Asks the next node; after the last one, it goes on with what it has. */
@@ -261,8 +251,8 @@ static void heritage_ask(struct gf_adoption *adoption)
 
         if (node == directory->self || directory->map.nodes[node].life == 0)
             continue;
-        adoption->circuit = gf_circuit_open(
-            gf_relay_to(worker, node), &(struct gf_circuit_terms){0}, &heritage_hooks, adoption);
+        adoption->circuit = gf_circuit_ask(gf_relay_to(worker, node), &(struct gf_circuit_terms){0},
+                                           heritage_answered, adoption);
         gf_resp_put_request(gf_circuit_out(adoption->circuit), &GF_BYTES("@heritage"), 1);
         gf_timer_start(worker->core, &adoption->patience, gf_directory_timeouts_ns(worker, 1));
         return;

@@ -35,23 +35,14 @@ static void question_end(struct gf_inquiry *inquiry, enum gf_evidence evidence)
                    evidence == GF_EVIDENCE_LATER ? rest_ns : 0);
 }
 
-static void circuit_replied(void *owner, struct gf_bytes reply)
+static void question_answered(void *owner, struct gf_bytes reply)
 {
     struct gf_inquiry *inquiry = owner;
     int64_t number = gf_resp_is(reply, ':') ? gf_resp_number(reply) : -1;
 
-    gf_circuit_release(inquiry->circuit);
     question_end(inquiry, number >= 0 && number < GF_EVIDENCE_LATER ? (enum gf_evidence)number
                                                                     : GF_EVIDENCE_LATER);
 }
-
-static void circuit_ended(void *owner, bool may_have_run)
-{
-    (void)may_have_run; /* a question may be repeated */
-    question_end(owner, GF_EVIDENCE_LATER);
-}
-
-static const struct gf_circuit_hooks circuit_hooks = {circuit_replied, circuit_ended};
 
 static void question_send(struct gf_inquiry *inquiry)
 {
@@ -65,8 +56,8 @@ static void question_send(struct gf_inquiry *inquiry)
     question_end(inquiry, GF_EVIDENCE_LATER);
     if (node == GF_NO_NODE || gf_relay_is_resting(gf_relay_to(worker, node)))
         return;
-    inquiry->circuit = gf_circuit_open(gf_relay_to(worker, node), &(struct gf_circuit_terms){0},
-                                       &circuit_hooks, inquiry);
+    inquiry->circuit = gf_circuit_ask(gf_relay_to(worker, node), &(struct gf_circuit_terms){0},
+                                      question_answered, inquiry);
     out = gf_circuit_out(inquiry->circuit);
     gf_resp_put_header(out, '*', 3);
     gf_resp_put_word(out, GF_BYTES("@part"));

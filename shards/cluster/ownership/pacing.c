@@ -31,36 +31,26 @@ static void state_advance(struct gf_pacing *pacing)
     pacing->state++;
 }
 
-static void question_replied(void *owner, struct gf_bytes reply)
+static void question_answered(void *owner, struct gf_bytes reply)
 {
     struct gf_pacing *pacing = owner;
     uint64_t wanted = pacing->state == GF_PACING_SETTLING ? pacing->since : 1;
 
+    pacing->circuit = NULL;
     if (!gf_resp_is(reply, ':') || (uint64_t)gf_resp_number(reply) >= wanted)
         state_advance(pacing);
-    gf_pacing_deinit(pacing);
-}
-
-static void question_ended(void *owner, bool may_have_run)
-{
-    struct gf_pacing *pacing = owner;
-
-    (void)may_have_run; /* it is not asked again */
-    pacing->circuit = NULL;
-    state_advance(pacing);
 }
 
 static void question_ask(struct gf_pacing *pacing, uint16_t node)
 {
-    static const struct gf_circuit_hooks hooks = {question_replied, question_ended};
     struct gf_chain *out;
 
     if (node == GF_NO_NODE || pacing->worker->directory->map.nodes[node].life == 0) {
         state_advance(pacing);
         return;
     }
-    pacing->circuit = gf_circuit_open(gf_relay_to(pacing->worker, node),
-                                      &(struct gf_circuit_terms){0}, &hooks, pacing);
+    pacing->circuit = gf_circuit_ask(gf_relay_to(pacing->worker, node),
+                                     &(struct gf_circuit_terms){0}, question_answered, pacing);
     out = gf_circuit_out(pacing->circuit);
     if (pacing->state == GF_PACING_SETTLING) {
         gf_resp_put_request(out, &GF_BYTES("@searchable"), 1);

@@ -104,26 +104,14 @@ void gf_survivors_hear(struct gf_survivors *survivors, const struct gf_beat *bea
     survivor->handed_partition = beat->handed_partition;
 }
 
-static void poll_replied(void *owner, struct gf_bytes reply)
+static void poll_answered(void *owner, struct gf_bytes reply)
 {
     struct survivor *survivor = owner;
 
     GF_ASSERT(survivor->poll);
     survivor->has_vouched = gf_resp_is(reply, '+') || gf_partial_is_reply(reply);
-    gf_circuit_close(survivor->poll);
     survivor->poll = NULL;
 }
-
-static void poll_ended(void *owner, bool may_have_run)
-{
-    struct survivor *survivor = owner;
-
-    (void)may_have_run; /* it only reads */
-    GF_ASSERT(!survivor->has_vouched);
-    survivor->poll = NULL;
-}
-
-static const struct gf_circuit_hooks poll_hooks = {poll_replied, poll_ended};
 
 /* Every release answers HEALTH with OK only under a lease, and a relay reaches only one life. */
 void gf_survivors_poll(struct gf_survivors *survivors)
@@ -144,8 +132,8 @@ void gf_survivors_poll(struct gf_survivors *survivors)
         survivor = survivor_touch(survivors, map->nodes[node].life);
         if (survivor->poll)
             continue;
-        survivor->poll = gf_circuit_open(gf_relay_to(worker, node), &(struct gf_circuit_terms){0},
-                                         &poll_hooks, survivor);
+        survivor->poll = gf_circuit_ask(gf_relay_to(worker, node), &(struct gf_circuit_terms){0},
+                                        poll_answered, survivor);
         gf_resp_put_request(gf_circuit_out(survivor->poll), &GF_BYTES("HEALTH"), 1);
     }
 }

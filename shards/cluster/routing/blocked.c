@@ -284,33 +284,23 @@ static enum gf_txn_verdict attempt_run(struct gf_batch *batch, struct gf_job *jo
     return GF_TXN_GO;
 }
 
-static void pass_replied(void *circuit, struct gf_bytes reply)
+static void pass_answered(void *owner, struct gf_bytes reply)
 {
-    (void)reply; /* always OK */
-    gf_circuit_release(circuit);
+    (void)owner;
+    (void)reply; /* always OK; the circuit ends only with its relay, and so with the scout */
 }
-
-static void pass_ended(void *circuit, bool may_have_run)
-{
-    (void)circuit; /* it ends only with its relay, and so with the scout */
-    (void)may_have_run;
-}
-
-static const struct gf_circuit_hooks pass_hooks = {pass_replied, pass_ended};
 
 /* A scout's own circuit takes no request while it waits. */
 static void turns_pass(struct gf_blocked *blocked)
 {
     for (struct scout *scout = blocked->scouts; scout; scout = scout->next) {
-        struct gf_circuit *circuit;
         struct gf_chain *out;
 
         if (!scout->has_turn)
             continue;
         scout->has_turn = false;
-        circuit = gf_circuit_open(scout->relay, &(struct gf_circuit_terms){0}, &pass_hooks, NULL);
-        gf_circuit_own(circuit, &pass_hooks, circuit);
-        out = gf_circuit_out(circuit);
+        out = gf_circuit_out(
+            gf_circuit_ask(scout->relay, &(struct gf_circuit_terms){0}, pass_answered, NULL));
         gf_resp_put_header(out, '*', 2);
         gf_resp_put_word(out, GF_BYTES("@pass"));
         gf_resp_put_number(out, gf_circuit_number(scout->circuit));

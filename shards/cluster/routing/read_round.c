@@ -38,7 +38,6 @@ struct gf_read_trip {
     struct gf_chain bytes; /* of the parts */
     struct gf_read_part *first;
     struct gf_read_part *last;
-    struct gf_circuit *circuit; /* or NULL */
 };
 
 struct core {
@@ -252,21 +251,10 @@ static void trip_end(void *owner, struct gf_bytes answer)
     gf_free(GF_MEMORY_OTHER, trip);
 }
 
-static void circuit_replied(void *owner, struct gf_bytes reply)
+static void trip_answered(void *trip, struct gf_bytes reply)
 {
-    struct gf_read_trip *trip = owner;
-
-    gf_circuit_release(trip->circuit);
     trip_end(trip, gf_resp_is(reply, '$') ? gf_resp_body(reply) : GF_BYTES(""));
 }
-
-static void circuit_ended(void *owner, bool may_have_run)
-{
-    (void)may_have_run; /* a read leaves nothing behind */
-    trip_end(owner, GF_BYTES(""));
-}
-
-static const struct gf_circuit_hooks circuit_hooks = {circuit_replied, circuit_ended};
 
 /* ---- sending --------------------------------------------------------------------------------- */
 
@@ -282,8 +270,7 @@ static void trip_relay(struct gf_read_trip *trip, struct gf_bytes head)
         trip_end(trip, GF_BYTES(""));
         return;
     }
-    trip->circuit = gf_circuit_open(relay, &terms, &circuit_hooks, trip);
-    out = gf_circuit_out(trip->circuit);
+    out = gf_circuit_out(gf_circuit_ask(relay, &terms, trip_answered, trip));
     gf_chain_append(out, GF_BYTES("*3\r\n$5\r\n@read\r\n"));
     gf_resp_put_number(out, trip->core);
     gf_resp_put_header(out, '$', head.size + gf_chain_size(&trip->bytes));

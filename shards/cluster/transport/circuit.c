@@ -22,8 +22,8 @@ struct gf_circuit {
     struct gf_relay *relay;
     uint32_t number;
     struct gf_link idle_link;
-    const struct gf_circuit_hooks *hooks; /* NULL: it has no owner */
-    void (*writable)(void *owner);        /* only of a stream */
+    struct gf_circuit_hooks hooks; /* zeroed without an owner; no `ended` after gf_circuit_ask */
+    void (*writable)(void *owner); /* only of a stream */
     void *owner;
     struct gf_circuit_terms terms;
     bool is_created;  /* the other end knows the number */
@@ -130,7 +130,7 @@ static void circuit_destroy(struct gf_circuit *circuit)
 
 void gf_circuit_own(struct gf_circuit *circuit, const struct gf_circuit_hooks *hooks, void *owner)
 {
-    circuit->hooks = hooks;
+    circuit->hooks = *hooks;
     circuit->owner = owner;
 }
 
@@ -149,14 +149,43 @@ struct gf_circuit *gf_circuit_open(struct gf_relay *relay, const struct gf_circu
     return circuit;
 }
 
+struct gf_circuit *gf_circuit_ask(struct gf_relay *relay, const struct gf_circuit_terms *terms,
+                                  void (*answered)(void *owner, struct gf_bytes reply), void *owner)
+{
+    return gf_circuit_open(relay, terms, &(struct gf_circuit_hooks){.replied = answered}, owner);
+}
+
+static bool has_owner(const struct gf_circuit *circuit)
+{
+    return circuit->hooks.replied != NULL;
+}
+
+static void reply_tell(struct gf_circuit *circuit, struct gf_bytes reply)
+{
+    struct gf_circuit_hooks hooks = circuit->hooks;
+    void *owner = circuit->owner;
+
+    if (!hooks.ended)
+        gf_circuit_release(circuit);
+    hooks.replied(owner, reply);
+}
+
+static void end_tell(struct gf_circuit_hooks hooks, void *owner, bool may_have_run)
+{
+    if (hooks.ended)
+        hooks.ended(owner, may_have_run);
+    else if (hooks.replied)
+        hooks.replied(owner, GF_BYTES(""));
+}
+
 /* Ends it from this side. The frames of the relay are intact, so its other circuits go on. */
 static void circuit_abort(struct gf_circuit *circuit)
 {
-    const struct gf_circuit_hooks *hooks = circuit->hooks;
+    struct gf_circuit_hooks hooks = circuit->hooks;
     void *owner = circuit->owner;
 
     gf_circuit_close(circuit);
-    hooks->ended(owner, true);
+    end_tell(hooks, owner, true);
 }
 
 /* The connection may be dead, or its node may only pause. So the streams that are open keep it, and
@@ -235,7 +264,7 @@ void gf_circuit_close(struct gf_circuit *circuit)
         circuit_destroy(circuit);
         return;
     }
-    circuit->hooks = NULL;
+    circuit->hooks = (struct gf_circuit_hooks){0};
     gf_timer_stop(circuit->relay->worker->core, &circuit->patience);
     gf_relay_withdraw(&circuit->sender);
     gf_chain_clear(&circuit->out);
@@ -251,7 +280,7 @@ void gf_circuit_release(struct gf_circuit *circuit)
         gf_circuit_close(circuit);
         return;
     }
-    circuit->hooks = NULL;
+    circuit->hooks = (struct gf_circuit_hooks){0};
     gf_relay_withdraw(&circuit->sender);
     gf_list_push_front(&relay->idle, &circuit->idle_link);
     relay->idle_count++;
@@ -288,11 +317,11 @@ static const char *stream_receive(struct gf_circuit *circuit, struct gf_bytes by
     if (bytes.size > circuit->credit.peer)
         return "it sends without credit";
     circuit->credit.peer -= bytes.size;
-    if (circuit->hooks && circuit->is_opening)
+    if (has_owner(circuit) && circuit->is_opening)
         circuit_abort(circuit); /* it speaks out of turn */
-    else if (circuit->hooks)
-        circuit->hooks->replied(circuit->owner, bytes);
-    if (circuit->hooks && !circuit->is_held)
+    else if (has_owner(circuit))
+        reply_tell(circuit, bytes);
+    if (has_owner(circuit) && !circuit->is_held)
         gf_relay_grant(circuit->relay, circuit->number, &circuit->credit);
     return NULL;
 }
@@ -301,7 +330,7 @@ void gf_circuit_granted(struct gf_relay *relay, uint32_t number)
 {
     struct gf_circuit *circuit = gf_relay_table_find(&relay->circuits, number);
 
-    if (!circuit || !circuit->is_created || !circuit->hooks)
+    if (!circuit || !circuit->is_created || !has_owner(circuit))
         return;
     circuit->is_opening = false;
     gf_timer_stop(relay->worker->core, &circuit->patience);
@@ -320,7 +349,7 @@ const char *gf_circuit_receive(struct gf_relay *relay, uint32_t number, struct g
         return "it answers on a circuit that does not exist";
     if (gf_relay_has_streams(relay))
         return stream_receive(circuit, bytes);
-    while (bytes.size > 0 && circuit->hooks && circuit->has_begun) {
+    while (bytes.size > 0 && has_owner(circuit) && circuit->has_begun) {
         size_t size = gf_resp_scan(&circuit->scanner, bytes);
         struct gf_bytes piece = {.data = bytes.data, .size = size > 0 ? size : bytes.size};
         struct gf_buf whole;
@@ -335,7 +364,7 @@ const char *gf_circuit_receive(struct gf_relay *relay, uint32_t number, struct g
             break;
         whole = circuit->in;
         circuit->in = (struct gf_buf){0};
-        circuit->hooks->replied(circuit->owner, whole.size > 0 ? gf_buf_bytes(&whole) : piece);
+        reply_tell(circuit, whole.size > 0 ? gf_buf_bytes(&whole) : piece);
         gf_buf_deinit(&whole);
     }
     return NULL;
@@ -344,7 +373,7 @@ const char *gf_circuit_receive(struct gf_relay *relay, uint32_t number, struct g
 void gf_circuit_closed(struct gf_relay *relay, uint32_t number, bool may_have_run)
 {
     struct gf_circuit *circuit = gf_relay_table_find(&relay->circuits, number);
-    const struct gf_circuit_hooks *hooks;
+    struct gf_circuit_hooks hooks;
     void *owner;
 
     if (!circuit)
@@ -353,6 +382,5 @@ void gf_circuit_closed(struct gf_relay *relay, uint32_t number, bool may_have_ru
     owner = circuit->owner;
     may_have_run = may_have_run && circuit->has_begun;
     circuit_destroy(circuit);
-    if (hooks)
-        hooks->ended(owner, may_have_run);
+    end_tell(hooks, owner, may_have_run);
 }

@@ -58,6 +58,13 @@ struct gf_circuit_terms gf_circuit_terms_of(const struct gf_conn *conn);
 struct gf_circuit *gf_circuit_open(struct gf_relay *relay, const struct gf_circuit_terms *terms,
                                    const struct gf_circuit_hooks *hooks, void *owner);
 
+/* gf_circuit_ask - opens one for a single request, which may run or not, and leaves no state at the
+ * other end. `answered` runs once, unless the owner closes the circuit before. It gets the reply,
+ * or no bytes if the circuit has ended. By then the circuit is not the owner's any more. */
+struct gf_circuit *gf_circuit_ask(struct gf_relay *relay, const struct gf_circuit_terms *terms,
+                                  void (*answered)(void *owner, struct gf_bytes reply),
+                                  void *owner);
+
 /* gf_circuit_open_stream - on a relay to a seat. `writable` tells that it has opened, or that all
  * it was given has left. It takes no bytes before it has opened, so a node that hangs gets no
  * request of a new client. One that does not open ends within about two election timeouts, unless
