@@ -1,12 +1,13 @@
-/* Calls and accepts lines, and gives their sockets to the beacon. See lines.h. */
+/* Keeps a line to each node of the map. See lines.h. */
 #include "shards/cluster/ownership/lines.h"
+
+#include <stdio.h>
 
 #include "core/alloc.h"
 #include "core/beacon.h"
-#include "core/tls_stream.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/ownership/state.h"
-#include "shards/cluster/peers/call.h"
+#include "shards/cluster/peers/line.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/cluster/peers/wire.h"
@@ -16,76 +17,33 @@
 #define REST_TICKS 3u       /* between two calls */
 #define EXCUSE_TIMEOUTS 30u /* more than the longest turn that the beacon calls busy */
 
-struct line {
-    struct gf_worker *worker;
+struct node_line {
+    struct gf_line line;
     uint64_t life;
-    uint16_t node;
     uint32_t rest_ticks;
-    struct gf_peer_call *call; /* or NULL */
-    struct gf_wire *wire;      /* until it has released its socket; or NULL */
+    char name[sizeof("node 65535")];
 };
 
 struct gf_lines {
-    struct line *by_node[GF_NODES_MAX]; /* or NULL; owned */
+    struct node_line *by_node[GF_NODES_MAX]; /* or NULL; owned */
 };
 
-static void line_close(struct line *line)
-{
-    gf_peer_call_cancel(line->call);
-    gf_wire_close(line->wire);
-    line->call = NULL;
-    line->wire = NULL;
-    gf_beacon_connect(line->worker->server->beacon, line->node, -1, NULL);
-}
-
-static void wire_released(void *owner, struct gf_socket socket)
-{
-    struct line *line = owner;
-
-    line->wire = NULL;
-    gf_beacon_connect(line->worker->server->beacon, line->node, socket.handle,
-                      socket.tls ? gf_tls_stream_dissolve(socket.tls) : NULL);
-    gf_log_line(GF_LOG_INFO, "cluster: the beacon is connected to node %u", line->node);
-}
-
-static void wire_broken(void *owner, const char *why)
-{
-    (void)why; /* the caller tries again */
-    line_close(owner);
-}
-
-static const struct gf_wire_hooks wire_hooks = {.broken = wire_broken, .released = wire_released};
-
-static void line_connect(struct line *line, struct gf_wire *wire)
-{
-    line_close(line);
-    line->wire = wire;
-    gf_wire_own(wire, &wire_hooks, line);
-    gf_wire_release(wire);
-}
-
-static void call_done(void *owner, const struct gf_peer_call_result *result)
-{
-    struct line *line = owner;
-
-    line->call = NULL;
-    if (result->wire)
-        line_connect(line, result->wire);
-}
-
 /* Makes the line with that number one to `life`; 0: none. Returns it, or NULL. */
-static struct line *line_set(struct gf_worker *worker, uint16_t node, uint64_t life)
+static struct node_line *line_set(struct gf_worker *worker, uint16_t node, uint64_t life)
 {
-    struct line **line = &worker->nodes->lines->by_node[node];
+    struct node_line **line = &worker->nodes->lines->by_node[node];
 
     if (*line && (*line)->life != life) {
-        line_close(*line);
+        gf_line_close(&(*line)->line);
         gf_free(GF_MEMORY_OTHER, *line);
         *line = NULL;
     }
     if (!*line && life != 0) {
         *line = gf_alloc(GF_MEMORY_OTHER, sizeof(**line));
-        **line = (struct line){.worker = worker, .life = life, .node = node};
+        **line = (struct node_line){
+            .line = {.beacon = worker->server->beacon, .number = node, .name = (*line)->name},
+            .life = life};
+        snprintf((*line)->name, sizeof((*line)->name), "node %u", node);
     }
     return *line;
 }
@@ -97,20 +55,18 @@ static void line_accept(struct gf_worker *worker, struct gf_wire *wire, uint64_t
     if (node == GF_NO_NODE)
         gf_wire_close(wire);
     else
-        line_connect(line_set(worker, node, life), wire);
+        gf_line_connect(&line_set(worker, node, life)->line, wire);
 }
 
-static void line_call(struct line *line, const struct gf_map_node *node)
+static void line_call(struct gf_worker *worker, struct node_line *line,
+                      const struct gf_map_node *node)
 {
     struct gf_callee callee = {
         .purpose = GF_PURPOSE_LINE, .ip = node->ip, .port = node->port, .life = node->life};
 
     GF_ASSERT(line->life == node->life);
-    if (line->call || line->wire ||
-        gf_beacon_is_connected(line->worker->server->beacon, line->node))
-        return;
-    if (line->rest_ticks++ % REST_TICKS == 0)
-        line->call = gf_peer_call_start(line->worker->peers, &callee, call_done, line);
+    if (gf_line_is_missing(&line->line) && line->rest_ticks++ % REST_TICKS == 0)
+        gf_line_call(&line->line, worker->peers, &callee);
 }
 
 static bool is_long_ago(const struct gf_worker *worker, uint64_t then_ns)
@@ -130,10 +86,10 @@ void gf_lines_tick(struct gf_worker *worker)
         return;
     for (uint16_t i = 0; i < directory->map.nodes_count; i++) {
         const struct gf_map_node *node = &directory->map.nodes[i];
-        struct line *line = line_set(worker, i, is_out ? 0 : node->life);
+        struct node_line *line = line_set(worker, i, is_out ? 0 : node->life);
 
         if (line && worker->server->identity->life < line->life)
-            line_call(line, node);
+            line_call(worker, line, node);
     }
 }
 

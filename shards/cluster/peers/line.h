@@ -1,14 +1,27 @@
-/* The beacon's connection to a peer (core/beacon.h). Core 0 does the handshake, and gives the
- * socket away. A line belongs to a link: the same node opens both, and they end together.
+/* The beacon's connection to another node (core/beacon.h). Core 0 does the handshake, and gives the
+ * socket away. With one leader, a line belongs to a link: the same node opens both, and they end
+ * together. ownership/lines.h has those of a spread cluster.
  */
 #pragma once
 
-#include "shards/cluster/peers/links.h"
+#include "shards/cluster/peers/call.h"
 
-/* gf_line_tick - calls the peer if a line is missing. */
-void gf_line_tick(struct gf_peer *peer);
-void gf_line_close(struct gf_peer *peer);
+struct gf_beacon;
 
-/* A peer calls. gf_line_accept takes the wire, if gf_line_judge had no objection. */
-enum gf_refusal gf_line_judge(const struct gf_links *links, const struct gf_card *card);
-void gf_line_accept(struct gf_links *links, const struct gf_card *card, struct gf_wire *wire);
+struct gf_line {
+    struct gf_beacon *beacon;  /* NULL: the line is never connected */
+    uint32_t number;           /* by which the beacon knows it */
+    const char *name;          /* of the other node, for the log; borrowed */
+    struct gf_peer_call *call; /* or NULL */
+    struct gf_wire *wire;      /* until it has released its socket; or NULL */
+};
+
+/* gf_line_is_missing - it is neither connected nor about to be. */
+bool gf_line_is_missing(const struct gf_line *line);
+
+/* gf_line_call - of one that is missing. After a failure it is missing again. */
+void gf_line_call(struct gf_line *line, struct gf_peers *peers, const struct gf_callee *callee);
+
+/* gf_line_connect - takes the wire, whose handshake is over, in place of any earlier one. */
+void gf_line_connect(struct gf_line *line, struct gf_wire *wire);
+void gf_line_close(struct gf_line *line);

@@ -9,7 +9,6 @@
 #include "shards/cluster/peers/carrier.h"
 #include "shards/cluster/peers/forming.h"
 #include "shards/cluster/peers/host.h"
-#include "shards/cluster/peers/line.h"
 #include "shards/cluster/peers/peers.h"
 #include "shards/cluster/peers/version.h"
 #include "shards/execution/clients/cluster.h"
@@ -116,7 +115,7 @@ static void peer_disconnect(void *owner, const char *why)
 
     gf_peer_call_cancel(peer->call);
     gf_wire_close(peer->wire);
-    gf_line_close(peer);
+    gf_line_close(&peer->line);
     gf_recall_stop(peer);
     peer->call = NULL;
     peer->wire = NULL;
@@ -466,6 +465,16 @@ static void peer_settle_contest(struct gf_peer *peer)
     peer_disconnect(peer, "this name is in use by two nodes");
 }
 
+/* The node that has opened the link opens its line too. */
+static void line_tick(struct gf_peer *peer)
+{
+    struct gf_callee callee = {
+        .purpose = GF_PURPOSE_LINE, .seat = peer->seat, .token = peer->token};
+
+    if (peer->wire && peer->is_member && peer->is_called && gf_line_is_missing(&peer->line))
+        gf_line_call(&peer->line, peer->links->peers, &callee);
+}
+
 static void peer_tick(struct gf_peer *peer)
 {
     const struct gf_peers *peers = peer->links->peers;
@@ -473,7 +482,7 @@ static void peer_tick(struct gf_peer *peer)
     peer_look_up(peer);
     if (peer->seat == peers->charter->seat)
         return;
-    gf_line_tick(peer);
+    line_tick(peer);
     gf_recall_tick(peer);
     if (peer->wire)
         gf_wire_tick(peer->wire, peers->patience_ns, gf_peers_is_busy(peers->worker, peer->seat));
@@ -558,6 +567,7 @@ static void peer_init(struct gf_links *links, uint32_t seat)
     struct gf_seat_view *view = &peer->view;
 
     *peer = (struct gf_peer){.links = links, .seat = seat, .why = "it does not answer"};
+    peer->line = (struct gf_line){.beacon = peers->beacon, .number = seat, .name = name->text};
     memcpy(view->host, name->host, sizeof(view->host));
     snprintf(view->ip, sizeof(view->ip), "%.*s", GF_ADDRESS_TEXT_MAX - 1,
              gf_host_is_numeric(name->host) ? name->host : peers->membership.ips[seat]);

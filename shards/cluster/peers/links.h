@@ -6,6 +6,7 @@
 #pragma once
 
 #include "shards/cluster/peers/duplicate.h"
+#include "shards/cluster/peers/line.h"
 #include "shards/cluster/peers/recall.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/cluster/peers/wire.h"
@@ -21,15 +22,14 @@ struct gf_peer {
     uint64_t token; /* of the one of these that there is */
 
     /* While there is a wire: */
-    bool is_called;                 /* this node has opened it */
-    bool is_member;                 /* the peer is not blank */
-    bool has_data;                  /* it is a member, or brings a single node's data */
-    bool has_sure_ip;               /* view.ip is the other end of the wire */
-    struct gf_pulse pulse;          /* the last one; it stays */
-    uint64_t pulse_ns;              /* when it came */
-    uint64_t contested_ns;          /* for how long */
-    struct gf_peer_call *line_call; /* the handshake of its line, on either side */
-    struct gf_wire *line_wire;
+    bool is_called;        /* this node has opened it */
+    bool is_member;        /* the peer is not blank */
+    bool has_data;         /* it is a member, or brings a single node's data */
+    bool has_sure_ip;      /* view.ip is the other end of the wire */
+    struct gf_pulse pulse; /* the last one; it stays */
+    uint64_t pulse_ns;     /* when it came */
+    uint64_t contested_ns; /* for how long */
+    struct gf_line line;
     struct gf_duplicate_signs duplicate_signs;
     struct gf_recall recall;
 

@@ -45,12 +45,20 @@ static void refuse(struct gf_peers *peers, const struct gf_visit *visit, enum gf
     gf_wire_finish(wire);
 }
 
+static enum gf_refusal line_judge(const struct gf_links *links, const struct gf_card *card)
+{
+    const struct gf_peer *peer = &links->seats[card->membership.charter.seat];
+    bool has_link = peer->wire && peer->token == card->intent.token;
+
+    return peer->line.beacon && has_link ? GF_REFUSAL_NONE : GF_REFUSAL_NOT_NOW;
+}
+
 static enum gf_refusal purpose_judge(const struct gf_peers *peers, const struct gf_card *card)
 {
     if (card->intent.purpose == GF_PURPOSE_LINK)
         return gf_links_judge(peers->links, card);
     if (card->intent.purpose == GF_PURPOSE_LINE)
-        return gf_line_judge(peers->links, card);
+        return line_judge(peers->links, card);
     if (card->intent.purpose == GF_PURPOSE_RELAY)
         return peers->accept_seat ? GF_REFUSAL_NONE : GF_REFUSAL_NOT_NOW;
     return gf_carriers_judge(peers, card);
@@ -73,7 +81,7 @@ static void welcome_here(struct gf_peers *peers, const struct gf_visit *visit)
     if (card->intent.purpose == GF_PURPOSE_LINK)
         gf_links_accept(peers->links, card, wire);
     else if (card->intent.purpose == GF_PURPOSE_LINE)
-        gf_line_accept(peers->links, card, wire);
+        gf_line_connect(&peers->links->seats[card->membership.charter.seat].line, wire);
     else if (card->intent.purpose == GF_PURPOSE_RELAY)
         peers->accept_seat(peers->worker, wire, card->membership.charter.seat);
     else
