@@ -41,14 +41,6 @@ static bool conns_any(const struct gf_worker *worker, bool (*test)(const struct 
     return false;
 }
 
-static void waiting_wake(struct gf_gate *gate)
-{
-    struct gf_link *link;
-
-    while ((link = gf_list_peek_front(&gate->waiting)))
-        gf_gate_wake(gf_container(link, struct gf_conn, gate_link));
-}
-
 /* ---- leaving office ------------------------------------------------------------------------ */
 
 /* It has something on this node that only a leader can serve. */
@@ -227,7 +219,7 @@ void gf_gate_lift(struct gf_worker *worker)
 {
     GF_ASSERT(worker->gate->is_shut);
     worker->attention &= ~(uint32_t)GF_ATTENTION_GATE;
-    waiting_wake(worker->gate);
+    gf_conn_wake_all(&worker->gate->waiting);
     gf_gate_stop(worker);
 }
 
@@ -266,12 +258,12 @@ void gf_gate_look(struct gf_worker *worker)
         gf_upstream_look(upstream);
     }
     lost_relays_reset(worker);
-    waiting_wake(gate);
+    gf_conn_wake_all(&gate->waiting);
 }
 
 void gf_gate_leave(struct gf_conn *conn)
 {
-    gf_gate_wake(conn);
+    gf_conn_wake(conn);
     if (conn->upstream)
         gf_upstream_look(conn->upstream);
 }

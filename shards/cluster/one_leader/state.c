@@ -1,4 +1,4 @@
-/* The connections that wait at the gate. */
+/* Why requests wait at the gate, and for how long. See state.h. */
 #include "shards/cluster/one_leader/state.h"
 
 #include "shards/worker.h"
@@ -15,18 +15,4 @@ bool gf_gate_lacks_sync(const struct gf_view *view, uint32_t seat)
 {
     return view->leader != GF_NO_SEAT && (view->seats[seat].status.flags & GF_NODE_WANTS_SYNC) &&
            !(view->seats[view->leader].status.flags & GF_NODE_SERVES_SYNC);
-}
-
-void gf_gate_hold(struct gf_conn *conn)
-{
-    gf_list_push_back(&conn->worker->gate->waiting, &conn->gate_link);
-    gf_conn_hold(conn);
-}
-
-void gf_gate_wake(struct gf_conn *conn)
-{
-    if (gf_link_is_free(&conn->gate_link))
-        return;
-    gf_list_remove(&conn->gate_link);
-    gf_conn_release(conn);
 }

@@ -8,7 +8,6 @@
 #include "shards/base/partitions/router.h"
 #include "shards/base/partitions/view.h"
 
-struct gf_conn;
 struct gf_worker;
 
 struct gf_gate {
@@ -36,7 +35,3 @@ bool gf_gate_is_overdue(const struct gf_worker *worker, uint64_t since_ns);
 
 /* gf_gate_lacks_sync - the node in `seat` promises `sync`, and the leader does not give it yet. */
 bool gf_gate_lacks_sync(const struct gf_view *view, uint32_t seat);
-
-/* gf_gate_hold - the connection tries its request again after gf_gate_wake, or the next look. */
-void gf_gate_hold(struct gf_conn *conn);
-void gf_gate_wake(struct gf_conn *conn);

@@ -113,7 +113,7 @@ void gf_upstream_end(struct gf_upstream *upstream)
         gf_conn_log(conn, GF_INCIDENT_CLOSED, "closed: its connection to the leader has ended");
         gf_conn_close(conn, true);
     }
-    gf_gate_wake(conn);
+    gf_conn_wake(conn);
 }
 
 static bool is_deserted(const struct gf_conn *conn)
@@ -259,7 +259,7 @@ static void stream_writable(void *owner)
     if (!upstream->has_connected)
         upstream->alive_ns = upstream->worker->core->now_ns;
     upstream->has_connected = true;
-    gf_gate_wake(upstream->conn);
+    gf_conn_wake(upstream->conn);
 }
 
 /* If it has never opened, the waiting request dials again at the next look. */

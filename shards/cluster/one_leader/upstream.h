@@ -47,11 +47,11 @@ struct gf_upstream {
 };
 
 /* gf_upstream_open - creates conn->upstream. gf_upstream_dial - tries to connect, unless it is
- * trying already. gf_gate_wake follows a success. */
+ * trying already. gf_conn_wake follows a success. */
 void gf_upstream_open(struct gf_conn *conn, uint32_t seat);
 void gf_upstream_dial(struct gf_upstream *upstream);
 
-/* gf_upstream_is_ready - it takes another request. gf_gate_wake follows when it does again. */
+/* gf_upstream_is_ready - it takes another request. gf_conn_wake follows when it does again. */
 bool gf_upstream_is_ready(const struct gf_upstream *upstream);
 
 /* gf_upstream_send - conn->requests must hold nothing but the placeholder. */

@@ -91,7 +91,7 @@ static void announce_ended(void *owner)
     struct gf_spread *spread = owner;
 
     spread->announcement = GF_ANNOUNCED;
-    gf_spread_wake_all(spread);
+    gf_conn_wake_all(&spread->waiting);
 }
 
 static bool subscribes(const struct gf_conn *conn, const struct gf_command *command)

@@ -121,7 +121,7 @@ static void renewed(struct gf_worker *worker, bool has_new_map)
         gf_missed_events_look(worker);
     }
     spread->has_had_lease |= worker->directory->lease_end_ns != 0;
-    gf_spread_wake_all(spread);
+    gf_conn_wake_all(&spread->waiting);
 }
 
 static void tick_fired(struct gf_timer *timer)
@@ -131,7 +131,7 @@ static void tick_fired(struct gf_timer *timer)
     uint64_t outcome_ns = gf_directory_timeouts_ns(worker, OUTCOME_TIMEOUTS);
 
     gf_timer_start(worker->core, timer, gf_directory_timeouts_ns(worker, 1) / TICKS_PER_TIMEOUT);
-    gf_spread_wake_all(spread);
+    gf_conn_wake_all(&spread->waiting);
     listeners_renew(worker);
     gf_events_tick(worker);
     for (struct gf_link *link = gf_list_peek_front(&spread->remotes); link;
@@ -146,7 +146,7 @@ void gf_spread_conn_leave(struct gf_conn *conn)
     struct gf_remote *remote = conn->remote;
 
     if (conn->worker->spread)
-        gf_spread_wake(conn);
+        gf_conn_wake(conn);
     if (!remote)
         return;
     gf_blocked_leave(remote);

@@ -90,22 +90,6 @@ enum gf_admission_verdict gf_spread_hold(struct gf_conn *conn)
     return GF_ADMIT_LATER;
 }
 
-void gf_spread_wake(struct gf_conn *conn)
-{
-    if (gf_link_is_free(&conn->gate_link))
-        return;
-    gf_list_remove(&conn->gate_link);
-    gf_conn_release(conn);
-}
-
-void gf_spread_wake_all(struct gf_spread *spread)
-{
-    struct gf_link *link;
-
-    while ((link = gf_list_peek_front(&spread->waiting)))
-        gf_spread_wake(gf_container(link, struct gf_conn, gate_link));
-}
-
 bool gf_spread_is_down(struct gf_worker *worker)
 {
     uint64_t lease_end_ns = worker->directory->lease_end_ns;

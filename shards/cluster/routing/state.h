@@ -87,10 +87,8 @@ struct gf_bytes gf_bounce_text(char text[GF_BOUNCE_TEXT_MAX], uint64_t version);
 /* gf_spread_drain - the request comes again when all before it are answered. */
 enum gf_admission_verdict gf_spread_drain(struct gf_conn *conn);
 
-/* gf_spread_hold - it comes again after the next look. gf_spread_wake - now. */
+/* gf_spread_hold - it comes again after the next look, or gf_conn_wake. */
 enum gf_admission_verdict gf_spread_hold(struct gf_conn *conn);
-void gf_spread_wake(struct gf_conn *conn);
-void gf_spread_wake_all(struct gf_spread *spread);
 
 /* gf_spread_is_down - this node has been without a lease for so long that requests wait no more, or
  * it stops. */

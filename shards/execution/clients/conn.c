@@ -139,6 +139,22 @@ void gf_conn_release(struct gf_conn *conn)
         gf_core_defer(conn->worker->core, GF_PHASE_WORK, &conn->resume);
 }
 
+void gf_conn_wake(struct gf_conn *conn)
+{
+    if (gf_link_is_free(&conn->gate_link))
+        return;
+    gf_list_remove(&conn->gate_link);
+    gf_conn_release(conn);
+}
+
+void gf_conn_wake_all(struct gf_list *waiting)
+{
+    struct gf_link *link;
+
+    while ((link = gf_list_peek_front(waiting)))
+        gf_conn_wake(gf_container(link, struct gf_conn, gate_link));
+}
+
 static void conn_free(struct gf_conn *conn)
 {
     GF_ASSERT(conn->state == GF_CONN_CLOSED);

@@ -168,6 +168,9 @@ void gf_conn_flush_later(struct gf_conn *conn);
  * commands that finish later are written by their owner straight to conn->reply. */
 void gf_conn_hold(struct gf_conn *conn);
 void gf_conn_release(struct gf_conn *conn);
+/* gf_conn_wake - releases it if it is in a list by its gate_link; gf_conn_wake_all - that list. */
+void gf_conn_wake(struct gf_conn *conn);
+void gf_conn_wake_all(struct gf_list *waiting);
 
 /* gf_conn_drain - hold it until everything outstanding has been answered. */
 void gf_conn_drain(struct gf_conn *conn);
