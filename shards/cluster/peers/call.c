@@ -1,6 +1,5 @@
 /* Calls a peer. With coroutines this would be:
  *
- *     if (by seat) await a free place;               // QUEUED
  *     await connect();                               // CONNECTING
  *     await the opening;                             // OPENING
  *     send(card or greeting);  await the answer;     // PROVING
@@ -19,10 +18,8 @@
 #include "shards/cluster/peers/twins.h"
 #include "shards/cluster/peers/version.h"
 
-#define ACTIVE_MAX 32 /* calls to one seat; more would crowd its door */
-
 enum call_state {
-    CALL_QUEUED,     /* it has no socket yet */
+    CALL_NEW,        /* it has no socket */
     CALL_CONNECTING, /* the driver has `connect` */
     CALL_OPENING,    /* the nodes exchange nonces, and begin TLS */
     CALL_PROVING,    /* this node has sent its proof */
@@ -40,8 +37,8 @@ struct handshake {
 struct gf_peer_call {
     struct gf_peers *peers;
     const struct handshake *handshake;
-    struct gf_peer_calls *queue; /* of its seat; NULL: it goes to an address */
-    struct gf_link link;         /* in queue->queued or ->active */
+    bool is_by_seat;
+    struct gf_link link; /* of such a one, in gf_peers.seat_calls, unless it is NEW */
     enum call_state state;
     struct gf_callee callee;
     void (*done)(void *owner, const struct gf_peer_call_result *result);
@@ -92,38 +89,10 @@ static void call_connect(struct gf_peer_call *call, const char *ip, uint16_t por
         call_fail_soon(call, why);
         return;
     }
-    call_move(call, CALL_QUEUED, CALL_CONNECTING);
-    if (call->queue) {
-        gf_list_push_back(&call->queue->active, &call->link);
-        call->queue->active_count++;
-    }
+    call_move(call, CALL_NEW, CALL_CONNECTING);
+    if (call->is_by_seat)
+        gf_list_push_back(&call->peers->seat_calls, &call->link);
     core->driver->ops->connect(core->driver, ip, port, &call->connect);
-}
-
-static void queue_advance(struct gf_peers *peers, uint32_t seat)
-{
-    struct gf_peer_calls *queue = &peers->calls[seat];
-
-    while (queue->active_count < ACTIVE_MAX && !gf_list_empty(&queue->queued))
-        call_connect(gf_container(gf_list_pop_front(&queue->queued), struct gf_peer_call, link),
-                     peers->contacts[seat].ip, gf_peers_name(peers, seat)->port);
-}
-
-static void queue_enter(struct gf_peer_call *call)
-{
-    GF_ASSERT(call->callee.seat < call->peers->charter->seats_count);
-    call->queue = &call->peers->calls[call->callee.seat];
-    gf_list_push_front(&call->queue->queued, &call->link);
-    queue_advance(call->peers, call->callee.seat);
-}
-
-static void queue_leave(struct gf_peer_call *call)
-{
-    if (!gf_link_is_free(&call->link))
-        gf_list_remove(&call->link);
-    if (call->state != CALL_QUEUED)
-        call->queue->active_count--;
-    queue_advance(call->peers, call->callee.seat);
 }
 
 /* ---- the end --------------------------------------------------------------------------------- */
@@ -137,8 +106,8 @@ void gf_peer_call_cancel(struct gf_peer_call *call)
     driver = call->peers->core->driver;
     gf_timer_stop(call->peers->core, &call->timer);
     gf_wire_close(call->wire);
-    if (call->queue)
-        queue_leave(call);
+    if (!gf_link_is_free(&call->link))
+        gf_list_remove(&call->link);
     if (call->state != CALL_CONNECTING) {
         call_free(call);
         return;
@@ -156,7 +125,7 @@ static void call_end(struct gf_peer_call *call, struct gf_peer_call_result resul
 
     if (!result.why)
         call->wire = NULL;
-    else if (call->queue && is_for_clients && !result.card)
+    else if (call->is_by_seat && is_for_clients && !result.card)
         gf_recall_soon(call->peers, call->callee.seat);
     if (result.card || result.membership)
         gf_twins_hear_answer(call->peers,
@@ -174,8 +143,8 @@ static bool call_is_excused(const struct gf_peer_call *call)
 {
     const struct gf_peers *peers = call->peers;
 
-    return call->queue && (gf_peers_is_busy(peers->worker, call->callee.seat) ||
-                           gf_peers_is_busy(peers->worker, peers->charter->seat));
+    return call->is_by_seat && (gf_peers_is_busy(peers->worker, call->callee.seat) ||
+                                gf_peers_is_busy(peers->worker, peers->charter->seat));
 }
 
 static void call_expired(struct gf_timer *timer)
@@ -345,18 +314,21 @@ gf_peer_call_start(struct gf_peers *peers, const struct gf_callee *callee,
     *call = (struct gf_peer_call){
         .peers = peers,
         .handshake = callee->ip ? &by_address : &by_seat,
+        .is_by_seat = !callee->ip,
         .callee = *callee,
         .done = done,
         .owner = owner,
         .timer.fired = call_expired,
         .connect.done = call_connect_done,
     };
+    GF_ASSERT(callee->ip || callee->seat < peers->charter->seats_count);
     peers->busy_count++;
     gf_timer_start(peers->core, &call->timer, peers->patience_ns);
     if (callee->ip)
         call_connect(call, callee->ip, callee->port);
     else
-        queue_enter(call);
+        call_connect(call, peers->contacts[callee->seat].ip,
+                     gf_peers_name(peers, callee->seat)->port);
     return call;
 }
 
@@ -367,10 +339,8 @@ bool gf_peer_call_awaits_answer(const struct gf_peer_call *call)
 
 void gf_peer_calls_leave(struct gf_peers *peers)
 {
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
-        const struct gf_list *active = &peers->calls[seat].active;
+    const struct gf_list *calls = &peers->seat_calls;
 
-        for (struct gf_link *at = gf_list_peek_front(active); at; at = gf_list_next(active, at))
-            call_fail_soon(gf_container(at, struct gf_peer_call, link), "this node is stopping");
-    }
+    for (struct gf_link *at = gf_list_peek_front(calls); at; at = gf_list_next(calls, at))
+        call_fail_soon(gf_container(at, struct gf_peer_call, link), "this node is stopping");
 }

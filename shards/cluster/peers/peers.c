@@ -75,12 +75,11 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
     };
     worker->peers = peers;
     gf_ration_init(&peers->handshakes);
+    gf_list_init(&peers->seat_calls);
     gf_list_init(&peers->map_carriers);
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
         const char *host = gf_peers_name(peers, seat)->host;
 
-        gf_list_init(&peers->calls[seat].queued);
-        gf_list_init(&peers->calls[seat].active);
         gf_list_init(&peers->carriers[seat]);
         if (seat < peers->charter->seats_count && gf_host_is_numeric(host))
             memcpy(peers->contacts[seat].ip, host, strlen(host) + 1);

@@ -59,12 +59,8 @@ struct gf_peers {
     uint32_t busy_count; /* wires, calls, guests and fanouts that exist */
     struct gf_contact contacts[GF_SEATS_MAX];
 
-    struct gf_peer_calls {
-        struct gf_list queued;
-        struct gf_list active;
-        uint32_t active_count;
-    } calls[GF_SEATS_MAX];
-    struct gf_list guests; /* of door.c, oldest first */
+    struct gf_list seat_calls; /* of call.c */
+    struct gf_list guests;     /* of door.c, oldest first */
     uint32_t guests_count;
     struct gf_ration handshakes; /* steps of TLS; one at most for each call and each guest */
     struct gf_list carriers[GF_SEATS_MAX];
