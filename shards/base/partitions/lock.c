@@ -20,14 +20,15 @@ void gf_locks_init(struct gf_locks *locks, uint32_t partitions_count)
         gf_list_init(&locks->partitions[id].names);
         gf_list_init(&locks->partitions[id].due);
     }
+    locks->keys.never_shrinks = true;
 }
 
 void gf_locks_deinit(struct gf_locks *locks)
 {
-    GF_ASSERT(locks->keys_count == 0);
+    GF_ASSERT(locks->keys.count == 0);
     gf_locks_tick(locks);
     gf_free(GF_MEMORY_OTHER, locks->partitions);
-    gf_free(GF_MEMORY_OTHER, locks->keys);
+    gf_name_table_deinit(&locks->keys);
     *locks = (struct gf_locks){0};
 }
 
@@ -113,7 +114,7 @@ bool gf_locks_next_held(const struct gf_locks *locks, uint32_t id, uint64_t from
     bool found = false;
 
     for (struct gf_link *link = gf_list_peek_front(keys); link; link = gf_list_next(keys, link)) {
-        uint64_t hash = gf_container(link, struct gf_lock_key, held_link)->hash;
+        uint64_t hash = gf_container(link, struct gf_lock_key, held_link)->named.hash;
 
         if (hash < from || (found && hash > *ret_hash))
             continue;

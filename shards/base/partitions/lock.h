@@ -51,6 +51,7 @@
 #include "core/list.h"
 #include "protocol/messages.h"
 #include "shards/base/partitions/claim.h"
+#include "shards/base/partitions/name_table.h"
 
 struct gf_intents;
 
@@ -102,9 +103,7 @@ struct gf_locks {
     uint64_t looks;                       /* at claims that waited: the work of releases */
     uint32_t unchecked;                   /* releases since gf_locks_check, if they call it */
     struct gf_lock_partition *partitions; /* by id; owned                               */
-    struct gf_lock_key **keys;            /* held or waited for, in buckets by hash; owned */
-    uint32_t keys_count;
-    uint32_t buckets_count; /* a power of two; 0: none yet                */
+    struct gf_name_table keys;            /* gf_lock_key.named: held or waited for; owned */
 };
 
 void gf_locks_init(struct gf_locks *locks, uint32_t partitions_count);

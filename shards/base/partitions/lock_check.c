@@ -96,20 +96,16 @@ static uint32_t queue_check(const struct gf_list *queue, bool is_due)
 
 static void keys_check(const struct gf_locks *locks, uint32_t held, uint32_t wanted)
 {
-    uint32_t count = 0;
+    for (struct gf_named *at = NULL; (at = gf_name_table_after(&locks->keys, at));) {
+        const struct gf_lock_key *key = gf_container(at, struct gf_lock_key, named);
+        uint32_t waiting = queue_check(&key->queue, false);
 
-    for (uint32_t i = 0; i < locks->buckets_count; i++) {
-        for (const struct gf_lock_key *key = locks->keys[i]; key; key = key->next) {
-            uint32_t waiting = queue_check(&key->queue, false);
-
-            GF_ASSERT(key->held + waiting > 0);
-            GF_ASSERT(gf_link_is_free(&key->held_link) == (key->held == 0));
-            held -= key->held;
-            wanted -= waiting;
-            count++;
-        }
+        GF_ASSERT(key->held + waiting > 0);
+        GF_ASSERT(gf_link_is_free(&key->held_link) == (key->held == 0));
+        held -= key->held;
+        wanted -= waiting;
     }
-    GF_ASSERT(count == locks->keys_count);
+    gf_name_table_check(&locks->keys);
     GF_ASSERT(held == 0);
     GF_ASSERT(wanted == 0);
 }

@@ -4,8 +4,7 @@
 #include "shards/base/partitions/lock.h"
 
 struct gf_lock_key {
-    struct gf_lock_key *next; /* in its bucket */
-    uint64_t hash;
+    struct gf_named named;    /* first; with the key's hash */
     uint32_t held;            /* entries of granted claims that hold              */
     bool has_writer;          /* ... and one of them may change it */
     struct gf_link held_link; /* ... while there are any: in its partition's `keys` */

@@ -100,6 +100,8 @@ void gf_name_table_remove(struct gf_name_table *names, struct gf_named *named)
     *at = named->next;
     named->next = NULL;
     names->count--;
+    if (names->never_shrinks)
+        return;
     if (names->count == 0)
         gf_name_table_deinit(names);
     else if (names->count < names->buckets_count / 2 && names->buckets_count > CAPACITY_MIN)
@@ -124,14 +126,25 @@ struct gf_named *gf_name_table_find(const struct gf_name_table *names, uint64_t 
     return named;
 }
 
-struct gf_named *gf_name_table_at(const struct gf_name_table *names, uint32_t index)
+struct gf_named *gf_name_table_at(const struct gf_name_table *names, uint32_t *cursor)
 {
     if (names->count == 0)
         return NULL;
-    index %= names->buckets_count;
-    while (!names->buckets[index])
-        index = index + 1 < names->buckets_count ? index + 1 : 0;
-    return names->buckets[index];
+    *cursor %= names->buckets_count;
+    while (!names->buckets[*cursor])
+        *cursor = *cursor + 1 < names->buckets_count ? *cursor + 1 : 0;
+    return names->buckets[*cursor];
+}
+
+struct gf_named *gf_name_table_after(const struct gf_name_table *names,
+                                     const struct gf_named *named)
+{
+    struct gf_named *next = named ? named->next : NULL;
+    uint32_t bucket = named ? bucket_of(names, named->hash) + 1 : 0;
+
+    while (!next && bucket < names->buckets_count)
+        next = names->buckets[bucket++];
+    return next;
 }
 
 void gf_name_table_check(const struct gf_name_table *names)

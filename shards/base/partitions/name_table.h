@@ -10,6 +10,7 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "core/alloc.h"
@@ -28,6 +29,7 @@ struct gf_name_table {
     uint32_t buckets_count;
     uint32_t capacity; /* of the array: a power of two */
     uint32_t count;
+    bool never_shrinks; /* for a hot table that is often empty; its owner sets this */
 };
 
 void gf_name_table_deinit(struct gf_name_table *names);
@@ -41,8 +43,14 @@ void gf_name_table_remove(struct gf_name_table *names, struct gf_named *named);
 struct gf_named *gf_name_table_find(const struct gf_name_table *names, uint64_t hash);
 struct gf_named *gf_name_table_next(const struct gf_named *named);
 
-/* gf_name_table_at - any thing from bucket `index` on, wrapping round; NULL when there is none. */
-struct gf_named *gf_name_table_at(const struct gf_name_table *names, uint32_t index);
+/* gf_name_table_at - any thing from bucket `*cursor` on, wrapping round; NULL when there is none.
+ * A caller that removes many things keeps the cursor, so it passes each bucket only a few times. */
+struct gf_named *gf_name_table_at(const struct gf_name_table *names, uint32_t *cursor);
+
+/* gf_name_table_after - walks a table that does not change. NULL is before the first thing, and
+ * after the last. */
+struct gf_named *gf_name_table_after(const struct gf_name_table *names,
+                                     const struct gf_named *named);
 
 /* gf_name_table_size - bytes of the buckets. */
 static inline size_t gf_name_table_size(const struct gf_name_table *names)

@@ -41,16 +41,10 @@ void gf_move_notes_free(struct gf_move_notes *notes, struct gf_move_note *note)
 
 void gf_move_notes_destroy(struct gf_move_notes *notes)
 {
-    const struct gf_key_table *table = &notes->table;
+    struct gf_key_node *node;
 
-    for (uint32_t bucket = 0; table->count > 0;) {
-        struct gf_key_node *node = table->buckets[bucket & (table->buckets_count - 1)];
-
-        if (node)
-            gf_move_notes_free(notes, gf_container(node, struct gf_move_note, keyed));
-        else
-            bucket++;
-    }
+    for (uint32_t cursor = 0; (node = gf_key_table_at(&notes->table, &cursor));)
+        gf_move_notes_free(notes, gf_container(node, struct gf_move_note, keyed));
     gf_chain_clear(&notes->queue);
     gf_free(GF_MEMORY_OTHER, notes->dbs);
     gf_free(GF_MEMORY_OTHER, notes->origins);

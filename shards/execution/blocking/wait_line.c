@@ -534,7 +534,7 @@ void gf_waiters_check(const struct gf_worker *worker)
         lines += partition->waited_known;
         if (partition->owner != worker->core->id)
             continue;
-        gf_key_table_check(&partition->waited);
+        gf_name_table_check(&partition->waited.names);
         GF_ASSERT(partition->waited_known == partition->waited.count);
     }
     GF_ASSERT(lines == worker->waiting.lines);

@@ -110,16 +110,10 @@ static void tracking_take(struct gf_event_sink *sink, const struct gf_event *eve
         broadcast(worker, event);
 }
 
-/* The first key from `*bucket` on, wrapping round; the table is not empty. A caller that removes
- * many keys keeps `*bucket`, and so passes each bucket once. */
+/* The table is not empty. */
 static struct gf_tracked *tracked_from(const struct gf_partition *partition, uint32_t *bucket)
 {
-    const struct gf_key_table *table = &partition->tracked;
-
-    while (!table->buckets[*bucket & (table->buckets_count - 1)])
-        ++*bucket;
-    return gf_container(table->buckets[*bucket & (table->buckets_count - 1)], struct gf_tracked,
-                        node);
+    return gf_container(gf_key_table_at(&partition->tracked, bucket), struct gf_tracked, node);
 }
 
 static void forget_all(struct gf_partition *partition)

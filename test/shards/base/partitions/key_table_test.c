@@ -49,7 +49,7 @@ Test(key_table, finds_what_was_added)
             gf_key_table_add(&table, &thing->keyed);
         thing->in = !thing->in;
         count = thing->in ? count + 1 : count - 1;
-        gf_key_table_check(&table);
+        gf_name_table_check(&table.names);
         gf_key_table_visit(&table, count_one, &visited);
         cr_assert_eq(visited, count);
     }
@@ -57,5 +57,5 @@ Test(key_table, finds_what_was_added)
         if (things[i].in)
             gf_key_table_remove(&table, &things[i].keyed);
     }
-    cr_assert_null(table.buckets);
+    cr_assert_null(table.names.buckets);
 }
