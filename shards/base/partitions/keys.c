@@ -8,6 +8,11 @@ void gf_keys_init(struct gf_keys *keys, const struct gf_command *command,
                   const struct gf_bytes *words, uint32_t count)
 {
     keys->indexes = keys->inside;
+    if (gf_command_has_one_key(command) && (uint32_t)command->key_first < count) {
+        keys->inside[0] = (uint32_t)command->key_first;
+        keys->count = 1;
+        return;
+    }
     keys->count = gf_command_keys(command, words, count, keys->inside, GF_KEYS_INSIDE);
     if (gf_command_is_sum(command) &&
         (count - (uint32_t)command->key_first) % (uint32_t)command->key_step != 0)

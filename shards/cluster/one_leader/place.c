@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "core/alloc.h"
 #include "modules/module.h"
 #include "modules/row.h"
 #include "modules/trait.h"
+#include "shards/base/partitions/keys.h"
 #include "shards/base/settings/scope.h"
 #include "shards/execution/clients/envelope.h"
 #include "shards/execution/pubsub/pubsub.h"
@@ -14,8 +14,6 @@
 #include "shards/execution/transactions/transaction.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-
-#define KEYS_INSIDE 16u
 
 struct request {
     const struct gf_conn *conn;
@@ -213,23 +211,17 @@ static const struct row {
 static bool keeps_to_partition(const struct request *r)
 {
     const struct gf_router *router = &r->conn->worker->server->router;
-    uint32_t inside[KEYS_INSIDE];
-    uint32_t *indexes = inside;
-    uint32_t count = gf_command_keys(r->command, r->words, r->count, inside, KEYS_INSIDE);
     bool keeps = !r->command->finds_more || !r->command->finds_more(r->words, r->count);
+    struct gf_keys keys;
 
-    if (count > KEYS_INSIDE) {
-        indexes = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*indexes));
-        count = gf_command_keys(r->command, r->words, r->count, indexes, count);
-    }
-    for (uint32_t i = 0; i < count && keeps; i++) {
-        uint32_t partition = gf_router_partition(router, r->words[indexes[i]]);
+    gf_keys_init(&keys, r->command, r->words, r->count);
+    for (uint32_t i = 0; i < keys.count && keeps; i++) {
+        uint32_t partition = gf_router_partition(router, r->words[keys.indexes[i]]);
 
         keeps = *r->partition == GF_NO_PARTITION || *r->partition == partition;
         *r->partition = partition;
     }
-    if (indexes != inside)
-        gf_free(GF_MEMORY_OTHER, indexes);
+    gf_keys_deinit(&keys);
     return keeps;
 }
 

@@ -8,12 +8,11 @@
 #include "core/core.h"
 #include "modules/registry.h"
 #include "modules/trait.h"
+#include "shards/base/partitions/keys.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/run/execute.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-
-#define KEYS_INLINE 64 /* keys of a command that need no memory to be found   */
 
 static bool remembers(const struct gf_tracking *tracking)
 {
@@ -121,21 +120,14 @@ static void remember_key(struct gf_worker *worker, struct gf_bytes key, struct g
 void gf_readers_add(struct gf_worker *worker, const struct gf_run *run)
 {
     struct gf_reader reader = {.client = run->caller.client, .core = run->caller.core};
-    uint32_t few[KEYS_INLINE];
-    uint32_t *indexes = few;
-    uint32_t count;
+    struct gf_keys keys;
 
     if (!(run->command->flags & GF_READ) || (run->command->traits & GF_ROUTED_ONLY))
         return;
-    count = gf_command_keys(run->command, run->words, run->words_count, indexes, KEYS_INLINE);
-    if (count > KEYS_INLINE) {
-        indexes = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*indexes));
-        count = gf_command_keys(run->command, run->words, run->words_count, indexes, count);
-    }
-    for (uint32_t i = 0; i < count; i++)
-        remember_key(worker, run->words[indexes[i]], reader);
-    if (indexes != few)
-        gf_free(GF_MEMORY_OTHER, indexes);
+    gf_keys_init(&keys, run->command, run->words, run->words_count);
+    for (uint32_t i = 0; i < keys.count; i++)
+        remember_key(worker, run->words[keys.indexes[i]], reader);
+    gf_keys_deinit(&keys);
     gf_events_want(&worker->events, worker->readers.sink, GF_EVENT_CHANGED);
 }
 

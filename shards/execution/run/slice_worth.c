@@ -1,16 +1,14 @@
 /* Whether the values of a command are large enough for slices. See slice.h. */
-#include "core/alloc.h"
 #include "core/core.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/stub.h"
 #include "modules/registry.h"
+#include "shards/base/partitions/keys.h"
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/run/slice.h"
 #include "shards/server.h"
 #include "shards/storage/cold/command.h"
 #include "shards/worker.h"
-
-#define KEYS_INSIDE 32
 
 /* About how many elements a command has to go through. */
 static uint64_t key_elements(const struct gf_worker *worker, const struct gf_command *command,
@@ -50,10 +48,8 @@ bool gf_slice_is_worth(const struct gf_worker *worker, const struct gf_command *
                        uint32_t db, const struct gf_bytes *words, uint32_t count)
 {
     const struct gf_server *server = worker->server;
-    uint32_t inside[KEYS_INSIDE];
-    uint32_t *indexes = inside;
     uint64_t elements = 0;
-    uint32_t keys;
+    struct gf_keys keys;
 
     if (command->flags & GF_ALL_KEYS)
         return gf_cold_is_walked_by(worker, command);
@@ -61,17 +57,14 @@ bool gf_slice_is_worth(const struct gf_worker *worker, const struct gf_command *
         return true;
     if (worker->cold && command->finds_more && command->finds_more(words, count))
         return true; /* it may have to pause for the disk */
-    if (count > KEYS_INSIDE)
-        indexes = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*indexes));
-    keys = gf_command_keys(command, words, count, indexes, count);
-    for (uint32_t i = 0; i < keys && elements <= GF_SLICE_ELEMENTS; i++) {
-        struct gf_bytes key = words[indexes[i]];
+    gf_keys_init(&keys, command, words, count);
+    for (uint32_t i = 0; i < keys.count && elements <= GF_SLICE_ELEMENTS; i++) {
+        struct gf_bytes key = words[keys.indexes[i]];
 
         elements += key_elements(worker, command,
                                  worker->partitions[gf_router_partition(&server->router, key)], db,
                                  gf_keyspace_hash(server->hash_seed, key), key);
     }
-    if (indexes != inside)
-        gf_free(GF_MEMORY_OTHER, indexes);
+    gf_keys_deinit(&keys);
     return elements > GF_SLICE_ELEMENTS;
 }

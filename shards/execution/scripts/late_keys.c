@@ -1,17 +1,15 @@
 /* Makes keys that a script got late look the same at the time of its start. See late_keys.h. */
 #include "shards/execution/scripts/late_keys.h"
 
-#include "core/alloc.h"
 #include "core/text.h"
 #include "modules/hashes/hashes.h"
 #include "modules/keyspace/stub.h"
 #include "modules/row.h"
+#include "shards/base/partitions/keys.h"
 #include "shards/server.h"
 #include "shards/storage/hints/departure.h"
 #include "shards/storage/hints/hints.h"
 #include "shards/worker.h"
-
-#define KEYS_INSIDE 16u
 
 struct late_key {
     struct gf_bytes name;
@@ -200,23 +198,16 @@ static void late_keys_visit(struct gf_hold *hold, const struct gf_call *call,
                             void (*visit)(struct gf_hold *hold, const struct gf_call *call,
                                           const struct late_key *key))
 {
-    uint32_t inside[KEYS_INSIDE];
-    uint32_t *indexes = inside;
-    uint32_t count =
-        gf_command_keys(call->command, call->words, call->words_count, inside, KEYS_INSIDE);
+    struct gf_keys keys;
 
-    if (count > KEYS_INSIDE) {
-        indexes = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*indexes));
-        count = gf_command_keys(call->command, call->words, call->words_count, indexes, count);
-    }
-    for (uint32_t i = 0; i < count; i++) {
+    gf_keys_init(&keys, call->command, call->words, call->words_count);
+    for (uint32_t i = 0; i < keys.count; i++) {
         struct late_key key;
 
-        if (key_locate(hold, call->words[indexes[i]], &key))
+        if (key_locate(hold, call->words[keys.indexes[i]], &key))
             visit(hold, call, &key);
     }
-    if (indexes != inside)
-        gf_free(GF_MEMORY_OTHER, indexes);
+    gf_keys_deinit(&keys);
 }
 
 void gf_late_keys_before(struct gf_hold *hold, const struct gf_call *call)

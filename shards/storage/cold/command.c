@@ -1,41 +1,14 @@
 /* Goes through the keys of a command. See command.h. */
 #include "shards/storage/cold/command.h"
 
-#include "core/alloc.h"
 #include "core/core.h"
 #include "modules/keyspace/stub.h"
 #include "modules/registry.h"
+#include "shards/base/partitions/keys.h"
 #include "shards/server.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/cold/state.h"
 #include "shards/worker.h"
-
-#define KEYS_INSIDE 32
-
-struct keys {
-    uint32_t *indexes; /* of words */
-    uint32_t count;
-    uint32_t inside[KEYS_INSIDE];
-};
-
-static void keys_init(struct keys *keys, struct gf_cold_command command)
-{
-    keys->indexes = keys->inside;
-    keys->count = 1;
-    keys->inside[0] = (uint32_t)command.row->key_first;
-    if (gf_command_has_one_key(command.row) && keys->inside[0] < command.words_count)
-        return;
-    if (command.words_count > KEYS_INSIDE)
-        keys->indexes = gf_alloc(GF_MEMORY_OTHER, command.words_count * sizeof(*keys->indexes));
-    keys->count = gf_command_keys(command.row, command.words, command.words_count, keys->indexes,
-                                  command.words_count);
-}
-
-static void keys_deinit(struct keys *keys)
-{
-    if (keys->indexes != keys->inside)
-        gf_free(GF_MEMORY_OTHER, keys->indexes);
-}
 
 static bool needs_values(struct gf_cold_command command)
 {
@@ -74,11 +47,11 @@ bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_comman
 {
     const struct gf_server *server = worker->server;
     bool blocks = false;
-    struct keys keys;
+    struct gf_keys keys;
 
     if (!needs_values(command))
         return false;
-    keys_init(&keys, command);
+    gf_keys_init(&keys, command.row, command.words, command.words_count);
     for (uint32_t i = 0; i < keys.count && !blocks; i++) {
         struct gf_bytes key = command.words[keys.indexes[i]];
         uint32_t partition = gf_router_partition(&server->router, key);
@@ -87,7 +60,7 @@ bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_comman
                  gf_fetch_is_needed(&server->workers[server->router.owners[partition]],
                                     object_of(worker, command.db, partition, key));
     }
-    keys_deinit(&keys);
+    gf_keys_deinit(&keys);
     return blocks;
 }
 
@@ -143,11 +116,11 @@ bool gf_cold_is_copying(const struct gf_worker *worker, uint32_t flags)
 void gf_cold_command_page_in(struct gf_cold_command command, struct gf_page_in *in)
 {
     bool no_touch = in->no_touch;
-    struct keys keys;
+    struct gf_keys keys;
 
     if (!needs_values(command))
         return;
-    keys_init(&keys, command);
+    gf_keys_init(&keys, command.row, command.words, command.words_count);
     in->must_run |= gf_cold_is_copying(in->worker, command.row->flags);
     in->no_touch |= (command.row->flags & GF_NO_TOUCH) != 0;
     for (uint32_t i = 0; i < keys.count; i++) {
@@ -155,18 +128,18 @@ void gf_cold_command_page_in(struct gf_cold_command command, struct gf_page_in *
             gf_page_in_add_key(in, command.db, command.words[keys.indexes[i]]);
     }
     in->no_touch = no_touch;
-    keys_deinit(&keys);
+    gf_keys_deinit(&keys);
 }
 
 bool gf_cold_command_lacks(struct gf_worker *worker, struct gf_cold_command command,
                            const struct gf_keyspace *keyspace, struct gf_fetch *fetch)
 {
     bool lacks = false;
-    struct keys keys;
+    struct gf_keys keys;
 
     if (!keyspace || !needs_values(command))
         return false;
-    keys_init(&keys, command);
+    gf_keys_init(&keys, command.row, command.words, command.words_count);
     for (uint32_t i = 0; i < keys.count; i++) {
         struct gf_bytes key = command.words[keys.indexes[i]];
         const struct gf_object *stub =
@@ -176,16 +149,16 @@ bool gf_cold_command_lacks(struct gf_worker *worker, struct gf_cold_command comm
         if (fetch)
             gf_fetch_add(worker, fetch, stub);
     }
-    keys_deinit(&keys);
+    gf_keys_deinit(&keys);
     return lacks;
 }
 
 void gf_cold_command_spill(struct gf_worker *worker, struct gf_cold_command command)
 {
-    struct keys keys;
+    struct gf_keys keys;
 
-    keys_init(&keys, command);
+    gf_keys_init(&keys, command.row, command.words, command.words_count);
     for (uint32_t i = 0; i < keys.count; i++)
         gf_cold_spill_key(worker, command.db, command.words[keys.indexes[i]]);
-    keys_deinit(&keys);
+    gf_keys_deinit(&keys);
 }
