@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 
-#include "core/alloc.h"
 #include "core/log.h"
 #include "raft/replicas.h"
 #include "shards/base/placement/shared.h"
@@ -13,6 +12,7 @@
 #include "shards/execution/script_store/catalog.h"
 #include "shards/execution/script_store/script_file.h"
 #include "shards/server.h"
+#include "shards/storage/log/small_files.h"
 #include "shards/worker.h"
 
 #define HEAD_WORDS 3u                                        /* CLUSTER SPREAD cluster */
@@ -23,22 +23,7 @@
     (GF_NODE_LOADING | GF_NODE_INCOMPLETE | GF_NODE_BROKEN | GF_NODE_BAD_DISK | GF_NODE_STOPPING | \
      GF_NODE_LEAVING | GF_NODE_FULL_MEMORY)
 
-static const char *path_of(const struct gf_worker *worker, const char *name,
-                           char path[GF_DATADIR_PATH_MAX])
-{
-    snprintf(path, GF_DATADIR_PATH_MAX, "%s/%s", worker->settings.dir, name);
-    return path;
-}
-
 /* After a failure the next start tries again. */
-static void file_remove(const struct gf_worker *worker, const char *name)
-{
-    struct gf_driver *driver = worker->core->driver;
-    char path[GF_DATADIR_PATH_MAX];
-
-    (void)driver->ops->file_remove(driver, path_of(worker, name, path));
-}
-
 /* ---- deciding -------------------------------------------------------------------------------- */
 
 static const char *seat_objection(const struct gf_view *view, uint32_t seat)
@@ -113,8 +98,7 @@ static bool prepare(struct gf_worker *keeper, const uint64_t ids[GF_SEATS_MAX],
 {
     struct gf_identity *identity = keeper->server->identity;
     struct gf_driver *driver = keeper->core->driver;
-    char path[GF_DATADIR_PATH_MAX];
-    int error = driver->ops->file_replace(driver, path_of(keeper, "shared", path), shared);
+    int error = gf_small_file_replace(driver, keeper->settings.dir, "shared", shared);
 
     if (error == GF_OK)
         error = gf_script_file_write(keeper);
@@ -180,23 +164,17 @@ bool gf_conversion_commit(struct gf_worker *worker, const struct gf_view *view, 
 
 bool gf_conversion_read(const struct gf_worker *worker, struct gf_buf *ret_shared)
 {
-    struct gf_driver *driver = worker->core->driver;
-    char path[GF_DATADIR_PATH_MAX];
-    char *content;
-    size_t size;
-    bool is_valid;
-
-    if (driver->ops->file_read(driver, path_of(worker, "shared", path), &content, &size) != GF_OK)
-        return false;
-    is_valid = gf_shared_is_valid((struct gf_bytes){.data = content, .size = size});
-    if (is_valid)
-        gf_buf_add(ret_shared, (struct gf_bytes){.data = content, .size = size});
-    gf_free(GF_MEMORY_OTHER, content);
-    return is_valid;
+    GF_ASSERT(ret_shared->size == 0);
+    if (gf_small_file_read(worker->core->driver, worker->settings.dir, "shared", ret_shared) ==
+            GF_OK &&
+        gf_shared_is_valid(gf_buf_bytes(ret_shared)))
+        return true;
+    gf_buf_deinit(ret_shared);
+    return false;
 }
 
 void gf_conversion_finish(const struct gf_worker *worker)
 {
     gf_script_file_remove(worker);
-    file_remove(worker, "shared");
+    (void)gf_small_file_remove(worker->core->driver, worker->settings.dir, "shared");
 }

@@ -15,6 +15,7 @@
 #include "shards/cluster/peers/location.h"
 #include "shards/cluster/peers/relocation.h"
 #include "shards/server.h"
+#include "shards/storage/log/small_files.h"
 
 #define IDS_PER_SEAT UINT64_C(1000000000000)
 
@@ -614,21 +615,10 @@ static int logs_open(struct gf_server *server, struct gf_driver *driver, struct 
     return gf_datadir_change(&server->settings, datadir, driver, why.text, why.size);
 }
 
-static const char *drained_path(const struct gf_server *server, char path[GF_DATADIR_PATH_MAX])
-{
-    snprintf(path, GF_DATADIR_PATH_MAX, "%s/drained", server->settings.dir);
-    return path;
-}
-
 static bool drained_read(const struct gf_server *server, struct gf_driver *driver)
 {
-    char path[GF_DATADIR_PATH_MAX];
-    char *text;
-    size_t size;
-
-    if (driver->ops->file_read(driver, drained_path(server, path), &text, &size) != GF_OK)
+    if (gf_small_file_read(driver, server->settings.dir, "drained", NULL) != GF_OK)
         return false;
-    gf_free(GF_MEMORY_OTHER, text);
     gf_log_line(GF_LOG_NOTICE, "cluster: this node is drained; CLUSTER DRAIN CANCEL ends that");
     return true;
 }
@@ -636,13 +626,13 @@ static bool drained_read(const struct gf_server *server, struct gf_driver *drive
 /* The file is empty, so that a full disk takes it. */
 void gf_identity_keep_drained(struct gf_server *server, struct gf_driver *driver, bool is_drained)
 {
-    char path[GF_DATADIR_PATH_MAX];
+    const char *dir = server->settings.dir;
     int error;
 
     if (server->identity->is_drained == is_drained)
         return;
-    error = is_drained ? driver->ops->file_replace(driver, drained_path(server, path), GF_BYTES(""))
-                       : driver->ops->file_remove(driver, drained_path(server, path));
+    error = is_drained ? gf_small_file_replace(driver, dir, "drained", GF_BYTES(""))
+                       : gf_small_file_remove(driver, dir, "drained");
     if (error == GF_OK || (error == GF_ENOENT && !is_drained))
         server->identity->is_drained = is_drained;
 }

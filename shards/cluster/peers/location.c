@@ -4,11 +4,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "core/alloc.h"
 #include "core/text.h"
 #include "shards/base/settings/settings.h"
 #include "shards/cluster/peers/state.h"
-#include "shards/storage/log/datadir.h"
+#include "shards/storage/log/small_files.h"
 
 static bool line_take(struct gf_bytes *rest, const char *prefix, char *ret_value, size_t capacity)
 {
@@ -49,38 +48,26 @@ struct gf_location gf_location_of_process(const struct gf_peer_list *given,
                                           struct gf_driver *driver)
 {
     struct gf_location location = {0};
-    char *text;
-    size_t size;
+    struct gf_buf text = {0};
 
     gf_peer_list_format(given, location.peers);
     snprintf(location.join, sizeof(location.join), "%s", settings->join);
-    if (driver->ops->file_read(driver, "/etc/resolv.conf", &text, &size) == GF_OK) {
-        gf_location_parse_namespace((struct gf_bytes){.data = text, .size = size},
-                                    location.namespace_name);
-        gf_free(GF_MEMORY_OTHER, text);
-    }
+    if (gf_small_file_read(driver, "/etc", "resolv.conf", &text) == GF_OK)
+        gf_location_parse_namespace(gf_buf_bytes(&text), location.namespace_name);
+    gf_buf_deinit(&text);
     return location;
-}
-
-static const char *path_in(const char *dir, char path[GF_DATADIR_PATH_MAX])
-{
-    snprintf(path, GF_DATADIR_PATH_MAX, "%s/location", dir);
-    return path;
 }
 
 struct gf_location gf_location_read(uint64_t cluster, struct gf_driver *driver, const char *dir)
 {
     struct gf_location location = {0};
-    char path[GF_DATADIR_PATH_MAX];
-    char *text;
-    size_t size;
+    struct gf_buf text = {0};
 
-    if (driver->ops->file_read(driver, path_in(dir, path), &text, &size) != GF_OK)
-        return location;
-    if (!gf_location_parse(&location, (struct gf_bytes){.data = text, .size = size}) ||
+    if (gf_small_file_read(driver, dir, "location", &text) != GF_OK ||
+        !gf_location_parse(&location, gf_buf_bytes(&text)) ||
         (location.cluster != 0 && location.cluster != cluster))
         location = (struct gf_location){0};
-    gf_free(GF_MEMORY_OTHER, text);
+    gf_buf_deinit(&text);
     return location;
 }
 
@@ -101,7 +88,6 @@ void gf_location_store(const struct gf_identity *identity, const struct gf_setti
     struct gf_location now = gf_location_of_process(&identity->given, settings, driver);
     struct gf_location last;
     struct gf_buf text, last_text;
-    char path[GF_DATADIR_PATH_MAX];
 
     if (identity->is_tentative ||
         (!gf_seat_rules_of(&identity->membership)->can_move && !now.namespace_name[0]))
@@ -112,7 +98,7 @@ void gf_location_store(const struct gf_identity *identity, const struct gf_setti
     text = text_of(&now);
     last_text = text_of(&last);
     if (!gf_bytes_equal(gf_buf_bytes(&text), gf_buf_bytes(&last_text))) /* or at the next start */
-        (void)driver->ops->file_replace(driver, path_in(settings->dir, path), gf_buf_bytes(&text));
+        (void)gf_small_file_replace(driver, settings->dir, "location", gf_buf_bytes(&text));
     gf_buf_deinit(&text);
     gf_buf_deinit(&last_text);
 }

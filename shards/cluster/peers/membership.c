@@ -4,12 +4,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "core/alloc.h"
 #include "core/assert.h"
 #include "core/text.h"
 #include "shards/base/settings/settings.h"
 #include "shards/cluster/peers/host.h"
-#include "shards/storage/log/datadir.h"
+#include "shards/storage/log/small_files.h"
 
 struct lines {
     struct gf_bytes rest;
@@ -240,35 +239,23 @@ struct gf_bytes gf_membership_format(const struct gf_membership *membership,
     return (struct gf_bytes){.data = text, .size = size};
 }
 
-static const char *path_in(const char *dir, char path[GF_DATADIR_PATH_MAX])
-{
-    snprintf(path, GF_DATADIR_PATH_MAX, "%s/cluster", dir);
-    return path;
-}
-
 int gf_membership_read(struct gf_membership *membership, struct gf_driver *driver, const char *dir)
 {
-    char path[GF_DATADIR_PATH_MAX];
-    char *text;
-    size_t size;
-    int error = driver->ops->file_read(driver, path_in(dir, path), &text, &size);
+    struct gf_buf text = {0};
+    int error = gf_small_file_read(driver, dir, "cluster", &text);
 
-    if (error != GF_OK)
-        return error;
-    if (!gf_membership_parse(membership, (struct gf_bytes){.data = text, .size = size}))
+    if (error == GF_OK && !gf_membership_parse(membership, gf_buf_bytes(&text)))
         error = GF_ECORRUPT;
-    gf_free(GF_MEMORY_OTHER, text);
+    gf_buf_deinit(&text);
     return error;
 }
 
 int gf_membership_write(const struct gf_membership *membership, struct gf_driver *driver,
                         const char *dir)
 {
-    char path[GF_DATADIR_PATH_MAX];
     char text[GF_MEMBERSHIP_TEXT_MAX];
 
-    return driver->ops->file_replace(driver, path_in(dir, path),
-                                     gf_membership_format(membership, text));
+    return gf_small_file_replace(driver, dir, "cluster", gf_membership_format(membership, text));
 }
 
 static uint64_t random_number(struct gf_driver *driver)

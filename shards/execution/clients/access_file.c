@@ -2,24 +2,17 @@
 #include "shards/execution/clients/access_file.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
-#include "core/alloc.h"
 #include "core/hash.h"
 #include "core/text.h"
 #include "shards/base/settings/rope_diff.h"
 #include "shards/base/settings/splice.h"
 #include "shards/server.h"
+#include "shards/storage/log/small_files.h"
 
 #define WHOLE "access"
 #define CHANGES "access-changes"
 #define CHANGES_SIZE_MAX 16384u /* about 100 changes, which share one write of at most 1 MB */
-
-static const char *path_of(const char *dir, const char *name, char path[GF_DATADIR_PATH_MAX])
-{
-    snprintf(path, GF_DATADIR_PATH_MAX, "%s/%s", dir, name);
-    return path;
-}
 
 static uint64_t digest_of(struct gf_bytes content)
 {
@@ -48,20 +41,16 @@ static int changes_apply(struct gf_bytes changes, struct gf_buf *content)
 
 int gf_access_file_read(struct gf_driver *driver, const char *dir, struct gf_buf *ret_content)
 {
-    char path[GF_DATADIR_PATH_MAX];
-    char *data;
-    size_t size;
-    int error = driver->ops->file_read(driver, path_of(dir, WHOLE, path), &data, &size);
+    struct gf_buf changes = {0};
+    int error = gf_small_file_read(driver, dir, WHOLE, ret_content);
 
     if (error != GF_OK)
         return error;
-    gf_buf_add(ret_content, (struct gf_bytes){.data = data, .size = size});
-    gf_free(GF_MEMORY_OTHER, data);
-    error = driver->ops->file_read(driver, path_of(dir, CHANGES, path), &data, &size);
+    error = gf_small_file_read(driver, dir, CHANGES, &changes);
     if (error != GF_OK)
         return error == GF_ENOENT ? GF_OK : error;
-    error = changes_apply((struct gf_bytes){.data = data, .size = size}, ret_content);
-    gf_free(GF_MEMORY_OTHER, data);
+    error = changes_apply(gf_buf_bytes(&changes), ret_content);
+    gf_buf_deinit(&changes);
     return error;
 }
 
@@ -97,33 +86,30 @@ static bool change_add(struct gf_access_file *file, const struct gf_access_conte
 
 static int whole_write(struct gf_access_file *file, struct gf_driver *driver, const char *dir)
 {
-    char path[GF_DATADIR_PATH_MAX];
     struct gf_buf text = {0};
     int error;
 
     gf_access_content_format(&file->content, &text);
     file->digest = digest_of(gf_buf_bytes(&text));
     gf_buf_deinit(&file->changes);
-    error = driver->ops->file_replace(driver, path_of(dir, WHOLE, path), gf_buf_bytes(&text));
+    error = gf_small_file_replace(driver, dir, WHOLE, gf_buf_bytes(&text));
     gf_buf_deinit(&text);
     if (error != GF_OK)
         return error;
-    error = driver->ops->file_remove(driver, path_of(dir, CHANGES, path));
+    error = gf_small_file_remove(driver, dir, CHANGES);
     return error == GF_ENOENT ? GF_OK : error;
 }
 
 int gf_access_file_write(struct gf_access_file *file, struct gf_driver *driver, const char *dir,
                          struct gf_access_content content, bool may_splice)
 {
-    char path[GF_DATADIR_PATH_MAX];
     bool is_spliced = may_splice && change_add(file, &content);
     int error;
 
     gf_access_content_deinit(&file->content);
     file->content = content;
     if (is_spliced)
-        error = driver->ops->file_replace(driver, path_of(dir, CHANGES, path),
-                                          gf_buf_bytes(&file->changes));
+        error = gf_small_file_replace(driver, dir, CHANGES, gf_buf_bytes(&file->changes));
     else
         error = whole_write(file, driver, dir);
     if (error != GF_OK)

@@ -2,7 +2,6 @@
 #include "shards/execution/clients/baseline_file.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "core/alloc.h"
@@ -11,30 +10,14 @@
 #include "shards/base/users/edit.h"
 #include "shards/base/users/history.h"
 #include "shards/server.h"
+#include "shards/storage/log/small_files.h"
 #include "shards/worker.h"
 
-static const char *path_of(const struct gf_server *server, char path[GF_DATADIR_PATH_MAX])
-{
-    snprintf(path, GF_DATADIR_PATH_MAX, "%s/access-baseline", server->settings.dir);
-    return path;
-}
+#define NAME "access-baseline"
 
 static bool has_directory(const struct gf_server *server)
 {
     return server->layout.has_peers || server->settings.durability != GF_DURABILITY_NONE;
-}
-
-static int file_read(struct gf_driver *driver, const char *path, struct gf_buf *ret_text)
-{
-    char *data;
-    size_t size;
-    int error = driver->ops->file_read(driver, path, &data, &size);
-
-    if (error != GF_OK)
-        return error;
-    gf_buf_add(ret_text, (struct gf_bytes){.data = data, .size = size});
-    gf_free(GF_MEMORY_OTHER, data);
-    return GF_OK;
 }
 
 static void start_add(struct gf_buf *baseline, const struct gf_server *server)
@@ -47,8 +30,7 @@ static void start_add(struct gf_buf *baseline, const struct gf_server *server)
 static int lines_read(const struct gf_server *server, struct gf_driver *driver,
                       struct gf_buf *ret_lines, uint64_t *ret_seen_count)
 {
-    char path[GF_DATADIR_PATH_MAX];
-    int error = file_read(driver, path_of(server, path), ret_lines);
+    int error = gf_small_file_read(driver, server->settings.dir, NAME, ret_lines);
     struct gf_bytes rest = gf_buf_bytes(ret_lines);
 
     *ret_seen_count = gf_history_seen_by(rest);
@@ -81,7 +63,6 @@ uint64_t gf_baseline_file_seen(const struct gf_worker *worker)
 static int baseline_write(const struct gf_server *server, struct gf_driver *driver,
                           const struct gf_settings *logged, struct gf_buf *baseline)
 {
-    char path[GF_DATADIR_PATH_MAX];
     struct gf_buf old = {0}, text = {0};
     uint64_t seen_count;
     int error = GF_OK;
@@ -90,10 +71,10 @@ static int baseline_write(const struct gf_server *server, struct gf_driver *driv
     gf_buf_add(&text, gf_buf_bytes(baseline));
     if (has_directory(server) && (lines_read(server, driver, &old, &seen_count) != GF_OK ||
                                   !gf_bytes_equal(gf_buf_bytes(&old), gf_buf_bytes(baseline))))
-        error = driver->ops->file_replace(driver, path_of(server, path), gf_buf_bytes(&text));
+        error = gf_small_file_replace(driver, server->settings.dir, NAME, gf_buf_bytes(&text));
     if (error != GF_OK)
-        gf_log_line(GF_LOG_WARNING, "cannot write %s: %s; check the users after the next start",
-                    path, gf_error_text(error));
+        gf_log_line(GF_LOG_WARNING, "cannot write %s/%s: %s; check the users after the next start",
+                    server->settings.dir, NAME, gf_error_text(error));
     gf_buf_deinit(&old);
     gf_buf_deinit(&text);
     gf_buf_deinit(baseline);
@@ -132,12 +113,12 @@ static void idle_edits_drop(struct gf_buf *edits, const struct gf_settings *logg
 int gf_baseline_file_open(struct gf_server *server, struct gf_driver *driver,
                           const struct gf_settings *logged)
 {
-    char path[GF_DATADIR_PATH_MAX];
     struct gf_buf baseline = {0};
     bool is_needed = server->access.size > 0 ||
                      (server->layout.has_peers && server->settings.cluster_secret_file[0]);
-    int error =
-        has_directory(server) ? file_read(driver, path_of(server, path), &baseline) : GF_ENOENT;
+    int error = has_directory(server)
+                    ? gf_small_file_read(driver, server->settings.dir, NAME, &baseline)
+                    : GF_ENOENT;
 
     if (error != GF_OK && error != GF_ENOENT)
         return error;
@@ -265,7 +246,7 @@ static bool is_aclfile_edited(struct gf_worker *worker, struct gf_buf texts[ORIG
     uint64_t known_text = access->aclfile_digest, known_users = users_digest(&texts[BASELINE]);
     struct gf_buf text = {0};
 
-    if (file_read(worker->core->driver, worker->settings.aclfile, &text) != GF_OK)
+    if (gf_small_file_read(worker->core->driver, NULL, worker->settings.aclfile, &text) != GF_OK)
         return false;
     access->aclfile_digest = gf_hash64(gf_buf_bytes(&text).data, text.size, 0);
     gf_buf_deinit(&text);

@@ -1,21 +1,13 @@
 /* Writes and reads the file of script_file.h. */
 #include "shards/execution/script_store/script_file.h"
 
-#include <stdio.h>
-
-#include "core/alloc.h"
 #include "core/assert.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/execution/script_store/script_change.h"
 #include "shards/server.h"
+#include "shards/storage/log/small_files.h"
 #include "shards/worker.h"
-
-static const char *path_of(const struct gf_worker *worker, char path[GF_DATADIR_PATH_MAX])
-{
-    snprintf(path, GF_DATADIR_PATH_MAX, "%s/scripts", worker->settings.dir);
-    return path;
-}
 
 static void list_save(struct gf_buf *content, const struct gf_worker *keeper,
                       enum gf_cached_state state)
@@ -34,14 +26,14 @@ static void list_save(struct gf_buf *content, const struct gf_worker *keeper,
 int gf_script_file_write(const struct gf_worker *keeper)
 {
     struct gf_driver *driver = keeper->core->driver;
-    char path[GF_DATADIR_PATH_MAX];
     struct gf_buf content = {0};
     int error = GF_OK;
 
     list_save(&content, keeper, GF_CACHED_PINNED);
     list_save(&content, keeper, GF_CACHED_EVICTABLE);
     if (content.size > 0)
-        error = driver->ops->file_replace(driver, path_of(keeper, path), gf_buf_bytes(&content));
+        error =
+            gf_small_file_replace(driver, keeper->settings.dir, "scripts", gf_buf_bytes(&content));
     gf_buf_deinit(&content);
     return error;
 }
@@ -49,15 +41,13 @@ int gf_script_file_write(const struct gf_worker *keeper)
 void gf_script_file_read(struct gf_worker *keeper)
 {
     struct gf_driver *driver = keeper->core->driver;
-    char path[GF_DATADIR_PATH_MAX];
     struct gf_loader loader;
-    char *content;
-    size_t size;
+    struct gf_buf content = {0};
 
     GF_ASSERT(keeper->server->router.owners[GF_LIBRARIES_PARTITION] == keeper->core->id);
-    if (driver->ops->file_read(driver, path_of(keeper, path), &content, &size) != GF_OK)
+    if (gf_small_file_read(driver, keeper->settings.dir, "scripts", &content) != GF_OK)
         return;
-    loader = gf_loader_of((struct gf_bytes){.data = content, .size = size});
+    loader = gf_loader_of(gf_buf_bytes(&content));
     while (!gf_loader_is_done(&loader)) {
         bool pins = gf_load_up_to(&loader, 1);
         struct gf_bytes text = gf_load_bytes(&loader);
@@ -65,13 +55,10 @@ void gf_script_file_read(struct gf_worker *keeper)
         if (!gf_loader_ok(&loader) || !gf_script_change_replay(keeper, text, pins, GF_BYTES("")))
             break; /* clients get NOSCRIPT for the rest */
     }
-    gf_free(GF_MEMORY_OTHER, content);
+    gf_buf_deinit(&content);
 }
 
 void gf_script_file_remove(const struct gf_worker *worker)
 {
-    struct gf_driver *driver = worker->core->driver;
-    char path[GF_DATADIR_PATH_MAX];
-
-    (void)driver->ops->file_remove(driver, path_of(worker, path));
+    (void)gf_small_file_remove(worker->core->driver, worker->settings.dir, "scripts");
 }

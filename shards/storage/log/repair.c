@@ -15,6 +15,7 @@
 #include "shards/storage/log/replay_fault.h"
 #include "shards/storage/log/replay_steps.h"
 #include "shards/storage/log/salvage.h"
+#include "shards/storage/log/small_files.h"
 #include "shards/storage/log/supply.h"
 #include "shards/worker.h"
 
@@ -301,15 +302,11 @@ static void mark_write(struct gf_worker *worker, uint16_t partition)
 
 static void mark_read(struct gf_worker *worker, uint16_t partition)
 {
-    struct gf_driver *driver = worker->core->driver;
     char path[GF_DATADIR_PATH_MAX];
-    char *content;
-    size_t size;
-    int error = driver->ops->file_read(driver, mark_path(worker, partition, path), &content, &size);
+    int error =
+        gf_small_file_read(worker->core->driver, NULL, mark_path(worker, partition, path), NULL);
 
     worker->apply.repairs[partition].is_marked = error != GF_ENOENT;
-    if (error == GF_OK)
-        gf_free(GF_MEMORY_OTHER, content);
 }
 
 /* The mark goes when a start would build the same data that the partition has now. */

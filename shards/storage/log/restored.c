@@ -8,26 +8,14 @@
 #include "core/error.h"
 #include "core/log.h"
 #include "shards/server.h"
+#include "shards/storage/log/small_files.h"
 #include "shards/storage/memory/reclaim.h"
 #include "shards/worker.h"
 
-static const char *path_of(const struct gf_worker *worker, char path[GF_DATADIR_PATH_MAX])
-{
-    snprintf(path, GF_DATADIR_PATH_MAX, "%s/" GF_RESTORED_FILE, worker->settings.dir);
-    return path;
-}
-
 static bool has_file(const struct gf_worker *worker)
 {
-    struct gf_driver *driver = worker->core->driver;
-    char path[GF_DATADIR_PATH_MAX];
-    char *text;
-    size_t size;
-
-    if (driver->ops->file_read(driver, path_of(worker, path), &text, &size) != GF_OK)
-        return false;
-    gf_free(GF_MEMORY_OTHER, text);
-    return true;
+    return gf_small_file_read(worker->core->driver, worker->settings.dir, GF_RESTORED_FILE, NULL) ==
+           GF_OK;
 }
 
 bool gf_restored_is_at_risk(const struct gf_worker *worker)
@@ -68,9 +56,6 @@ void gf_restored_check(struct gf_worker *worker)
 
 void gf_restored_accept(const struct gf_worker *worker)
 {
-    struct gf_driver *driver = worker->core->driver;
-    char path[GF_DATADIR_PATH_MAX];
-
     if (has_file(worker)) /* if it stays, the next start checks again */
-        (void)driver->ops->file_remove(driver, path_of(worker, path));
+        (void)gf_small_file_remove(worker->core->driver, worker->settings.dir, GF_RESTORED_FILE);
 }

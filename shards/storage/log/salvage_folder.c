@@ -12,6 +12,7 @@
 #include "core/text.h"
 #include "modules/keyspace/disposal.h"
 #include "shards/server.h"
+#include "shards/storage/log/small_files.h"
 
 /* ---- the old files --------------------------------------------------------------------------- */
 
@@ -204,18 +205,13 @@ int gf_salvage_folder_add_keys(const struct gf_salvage_folder *folder, struct gf
 {
     char path[GF_DATADIR_PATH_MAX];
     struct gf_buf text = {0};
-    char *before = NULL;
-    size_t size;
     int error;
 
     snprintf(path, sizeof(path), "%s/keys-%u.txt", folder->path, core);
-    error = driver->ops->file_read(driver, path, &before, &size);
-    if (error == GF_OK)
-        gf_buf_add(&text, (struct gf_bytes){before, size});
+    error = gf_small_file_read(driver, NULL, path, &text);
     gf_buf_add(&text, lines);
     if (error == GF_OK || error == GF_ENOENT)
         error = driver->ops->file_replace(driver, path, gf_buf_bytes(&text));
-    gf_free(GF_MEMORY_OTHER, before);
     gf_buf_deinit(&text);
     return error;
 }

@@ -1,4 +1,4 @@
-/* Refuses the small files of a later release. See small_files.h. */
+/* Reads and writes small files, and refuses those of a later release. See small_files.h. */
 #include "shards/storage/log/small_files.h"
 
 #include <inttypes.h>
@@ -7,7 +7,6 @@
 #include "core/alloc.h"
 #include "core/driver.h"
 #include "core/error.h"
-#include "core/text.h"
 #include "shards/storage/log/datadir.h"
 
 static const struct small_file {
@@ -18,36 +17,71 @@ static const struct small_file {
     {"scripts", 1}, {"location", 1},       {"duplicate", 1},
 };
 
-static uint64_t format_read(struct gf_driver *driver, const char *path)
+static const char *path_of(const char *dir, const char *name, char path[GF_DATADIR_PATH_MAX])
 {
+    if (!dir)
+        return name;
+    snprintf(path, GF_DATADIR_PATH_MAX, "%s/%s", dir, name);
+    return path;
+}
+
+int gf_small_file_read(struct gf_driver *driver, const char *dir, const char *name,
+                       struct gf_buf *content)
+{
+    char path[GF_DATADIR_PATH_MAX];
+    char *data;
+    size_t size;
+    int error = driver->ops->file_read(driver, path_of(dir, name, path), &data, &size);
+
+    if (error != GF_OK)
+        return error;
+    if (content)
+        gf_buf_add(content, (struct gf_bytes){.data = data, .size = size});
+    gf_free(GF_MEMORY_OTHER, data);
+    return GF_OK;
+}
+
+int gf_small_file_replace(struct gf_driver *driver, const char *dir, const char *name,
+                          struct gf_bytes content)
+{
+    char path[GF_DATADIR_PATH_MAX];
+
+    return driver->ops->file_replace(driver, path_of(dir, name, path), content);
+}
+
+int gf_small_file_remove(struct gf_driver *driver, const char *dir, const char *name)
+{
+    char path[GF_DATADIR_PATH_MAX];
+
+    return driver->ops->file_remove(driver, path_of(dir, name, path));
+}
+
+static uint64_t format_read(struct gf_driver *driver, const char *dir, const char *name)
+{
+    struct gf_buf text = {0};
     struct gf_bytes rest;
     uint64_t format;
-    char *data;
 
-    if (driver->ops->file_read(driver, path, &data, &rest.size) != GF_OK)
-        return 1;
-    rest.data = data;
+    (void)gf_small_file_read(driver, dir, name, &text); /* then it has no mark */
+    rest = gf_buf_bytes(&text);
     if (!gf_text_take(&rest, "gofish-format ") ||
         !gf_bytes_parse_u64(gf_text_cut(&rest, '\n'), &format))
         format = 1;
-    gf_free(GF_MEMORY_OTHER, data);
+    gf_buf_deinit(&text);
     return format;
 }
 
 int gf_small_files_check(struct gf_driver *driver, const char *dir, char *ret_why, size_t why_size)
 {
     for (const struct small_file *file = files; file < files + GF_COUNT(files); file++) {
-        char path[GF_DATADIR_PATH_MAX];
-        uint64_t format;
+        uint64_t format = format_read(driver, dir, file->name);
 
-        snprintf(path, sizeof(path), "%s/%s", dir, file->name);
-        format = format_read(driver, path);
         if (format <= file->format)
             continue;
         snprintf(ret_why, why_size,
-                 "dir: %s was written by a newer gofish, in format %" PRIu64
+                 "dir: %s/%s was written by a newer gofish, in format %" PRIu64
                  ", which this one cannot read",
-                 path, format);
+                 dir, file->name, format);
         return GF_EUNSUPPORTED;
     }
     return GF_OK;
