@@ -160,7 +160,6 @@ struct gf_worker {
     struct gf_clock_watch clock_watch; /* jumps of the system's clock                     */
     struct gf_compact compact;         /* the log, written anew when it is too large       */
     struct gf_replay replay;           /* the log on its way back, at the start            */
-    uint32_t plain_jobs_live;          /* commands and EXECs that lock (scripts/job.h)      */
     uint32_t partition_tasks_live; /* under way from here (partition_task.h)                    */
     uint32_t handovers_live;       /* connections on their way to other cores          */
     uint32_t handovers_stopped;    /* fanouts that must see every connection */

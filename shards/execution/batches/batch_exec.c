@@ -141,6 +141,5 @@ enum gf_batching_result gf_batching_add_exec(struct gf_conn *conn, const struct 
     worker->counters.commands_remote += !owners.are_several;
     transaction->exec = exec;
     worker->batching->span.transaction = gf_transaction_detach(conn);
-    conn->borrow_since_ns = 0;
     return GF_BATCHING_JOINED;
 }

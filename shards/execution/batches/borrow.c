@@ -7,16 +7,11 @@
 #include "modules/registry.h"
 #include "shards/execution/batches/loan.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/jobs/job_fiber.h"
 #include "shards/execution/requests/plan.h"
-#include "shards/execution/run/slice.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define KEYS_MAX 256u      /* more would keep all those cores for too long */
-#define AWAKE_NS 2000000u  /* a core that stays awake for longer has work of its own ... */
-#define REST_NS 30000000u  /* ... and then no command waits for so long */
-#define DRAIN_NS 20000000u /* for commands with locks to end, which may take some long turns */
+#define KEYS_MAX 256u /* more would keep all those cores for too long */
 
 void gf_borrow_init(struct gf_worker *worker)
 {
@@ -29,15 +24,8 @@ struct gf_worker *gf_borrow_take(struct gf_worker *worker, uint16_t id)
 
     if (borrowing->at_hand[id])
         return borrowing->at_hand[id];
-    if (!gf_core_take(worker->core, worker->core->peers[id])) {
-        borrowing->awake_core = id;
+    if (!gf_core_take(worker->core, worker->core->peers[id]))
         return NULL;
-    }
-    if (id == borrowing->awake_core) {
-        borrowing->awake_since_ns = 0;
-        if (borrowing->rests_for_core)
-            borrowing->rest_until_ns = 0;
-    }
     borrowing->at_hand[id] = &worker->server->workers[id];
     borrowing->taken[borrowing->taken_count++] = id;
     return borrowing->at_hand[id];
@@ -61,12 +49,6 @@ bool gf_borrow_is_on(const struct gf_worker *worker)
            !worker->audience.wants_events;
 }
 
-bool gf_borrow_is_usual(const struct gf_worker *worker)
-{
-    return gf_borrow_is_on(worker) && worker->core->id == 0 &&
-           worker->core->now_ns >= worker->borrowing.rest_until_ns && !gf_slices_anywhere(worker);
-}
-
 /* Its answer and its changes wait for nothing, and it will not ask for slices. */
 static bool may_borrow(const struct gf_conn *conn, const struct gf_plan *plan, uint32_t flags)
 {
@@ -75,7 +57,8 @@ static bool may_borrow(const struct gf_conn *conn, const struct gf_plan *plan, u
     if (worker->balance.round == 0 || plan->keys_count == 0 || plan->keys_count > KEYS_MAX ||
         plan->cores_count > GF_BORROW_CORES_MAX || (flags & (GF_POSTPONES | GF_BLOCKING)))
         return false;
-    if (conn->jobs_count > 0 || conn->session.no_touch || worker->durable.sync)
+    if (conn->requests_count > 0 || conn->jobs_count > 0 || conn->session.no_touch ||
+        worker->durable.sync)
         return false;
     if (worker->audience.wants_events) /* it would overtake the owner's events on their way here */
         return false;
@@ -104,7 +87,6 @@ static bool cores_take(struct gf_borrow *borrow, bool writes)
         if (writes && !logs_alike(worker, owner))
             return false;
     }
-    worker->borrowing.awake_since_ns = 0;
     return true;
 }
 
@@ -191,34 +173,10 @@ static void loan_end(const struct gf_borrow *borrow, struct gf_worker *owner, in
     gf_core_enter(borrow->worker->core);
 }
 
-/* This core's own commands with locks keep the other cores awake, and end by themselves. */
-bool gf_borrow_may_wait(struct gf_conn *conn)
+bool gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *conn, const struct gf_plan *plan)
 {
     struct gf_worker *worker = conn->worker;
-    struct gf_borrowing *borrowing = &worker->borrowing;
-    uint64_t now_ns;
-
-    if (!gf_borrow_is_usual(worker))
-        return false;
-    now_ns = gf_core_clock_ns(worker->core);
-    if (conn->borrow_since_ns == 0)
-        conn->borrow_since_ns = now_ns;
-    if (worker->plain_jobs_live > 0 || borrowing->awake_since_ns == 0)
-        borrowing->awake_since_ns = now_ns;
-    if (now_ns - borrowing->awake_since_ns < AWAKE_NS && now_ns - conn->borrow_since_ns < DRAIN_NS)
-        return true;
-    borrowing->rests_for_core = now_ns - conn->borrow_since_ns < DRAIN_NS;
-    borrowing->awake_since_ns = 0;
-    conn->borrow_since_ns = 0;
-    borrowing->rest_until_ns = now_ns + REST_NS;
-    return false;
-}
-
-enum gf_borrow_result gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *conn,
-                                      const struct gf_plan *plan, uint32_t flags)
-{
-    struct gf_worker *worker = conn->worker;
-    enum gf_borrow_result result = GF_BORROW_NEVER;
+    uint32_t flags = plan->command->flags;
 
     borrow->worker = worker;
     borrow->plan = plan;
@@ -226,23 +184,12 @@ enum gf_borrow_result gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *
     borrow->lends_events = false;
     borrow->is_tracked = conn->tracking != NULL;
     borrow->owners_count = 0;
-    if (may_borrow(conn, plan, flags)) {
-        if (conn->requests_count > 0) { /* they may not have reached their cores yet */
-            if (gf_borrow_is_usual(worker)) {
-                gf_conn_drain(conn);
-                return GF_BORROW_LATER;
-            }
-        } else if (cores_take(borrow, flags & GF_WRITE) && keys_are_free(borrow) &&
-                   loans_begin(borrow)) {
-            result = GF_BORROW_DONE;
-        } else {
-            gf_borrow_give_back(worker);
-            if (gf_borrow_may_wait(conn))
-                return GF_BORROW_LATER;
-        }
-    }
-    conn->borrow_since_ns = 0;
-    return result;
+    if (!may_borrow(conn, plan, flags))
+        return false;
+    if (cores_take(borrow, flags & GF_WRITE) && keys_are_free(borrow) && loans_begin(borrow))
+        return true;
+    gf_borrow_give_back(worker);
+    return false;
 }
 
 void gf_borrow_end(struct gf_borrow *borrow)

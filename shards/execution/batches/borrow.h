@@ -1,14 +1,10 @@
 /* Commands that run at once on the keys of sleeping cores.
  *
  * The home core takes such a core (core/visit.h), and keeps it while it dispatches one connection.
- * It runs a command on one key as that key's owner. For a command or EXEC over several cores, it
+ * It runs a command on one key as that key's owner. For a command over several cores, it
  * borrows the partitions, runs the command as if all its keys were here, and writes to the owners'
  * logs itself. Nothing else happens on any of these cores meanwhile. So the command needs no lock
  * and no message, and is atomic.
- *
- * While the connections are gathered (balance.h), the other cores are awake only for moments, and
- * a command waits for that to pass. If it took locks or joined a batch instead, it would keep them
- * awake for the next command, and so on for as long as the load lasts.
  *
  * Where an answer or a lock must wait for a disk, nothing is borrowed.
  */
@@ -26,13 +22,7 @@ struct gf_worker;
 
 #define GF_BORROW_CORES_MAX 16u /* with more, some core is awake as a rule */
 
-enum gf_borrow_result {
-    GF_BORROW_DONE,
-    GF_BORROW_LATER, /* a core is awake, or has a lock, for a moment: dispatch it again */
-    GF_BORROW_NEVER, /* it must take the other way */
-};
-
-/* What one command or EXEC has taken. */
+/* What one command has taken. */
 struct gf_borrow {
     struct gf_worker *worker;
     const struct gf_plan *plan;
@@ -57,17 +47,7 @@ void gf_borrow_give_back(struct gf_worker *worker);
  * no answer waits for another core's disk or keyspace events. */
 bool gf_borrow_is_on(const struct gf_worker *worker);
 
-/* gf_borrow_is_usual - the other cores sleep, or are expected to in a moment. */
-bool gf_borrow_is_usual(const struct gf_worker *worker);
-
-/* gf_borrow_may_wait - a core could not be taken. Returns whether to try again in the next turn. */
-bool gf_borrow_may_wait(struct gf_conn *conn);
-
-/* gf_borrow_begin - with DONE, the plan's partitions are here until gf_borrow_end. Otherwise
- * nothing has happened.
- *
- * flags      of the command's row; of a transaction, only GF_WRITE
- */
-enum gf_borrow_result gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *conn,
-                                      const struct gf_plan *plan, uint32_t flags);
+/* gf_borrow_begin - with true, the plan's partitions are here until gf_borrow_end. Otherwise nothing
+ * has happened. */
+bool gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *conn, const struct gf_plan *plan);
 void gf_borrow_end(struct gf_borrow *borrow);

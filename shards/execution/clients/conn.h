@@ -115,7 +115,6 @@ struct gf_conn {
     struct gf_waiter *waiter;           /* a blocking command that is not answered yet; or NULL   */
     bool blocked;                       /* it waits for its keys                                 */
     struct gf_op *executing;            /* of an EXEC that gf_conn_release resumes; or NULL */
-    uint64_t borrow_since_ns;           /* its next command waits for sleeping cores; or 0 */
     uint32_t round;                     /* of gf_balance, in which it was placed; 0: never */
     bool has_hopped;                    /* one of its commands has needed another core */
     uint16_t away_core;                 /* the other core its commands keep going to ...        */

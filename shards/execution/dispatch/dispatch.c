@@ -42,7 +42,6 @@ enum way {
     WAY_EACH,    /* here if they can; otherwise by gf_route */
     WAY_AT_HAND, /* as their owners, all of which are taken */
     WAY_BATCH,
-    WAY_LATER, /* an owner is awake for a moment, and the pipeline is too deep to mind */
 };
 
 /* DEL, EXISTS or MGET of one key. */
@@ -174,13 +173,11 @@ static __attribute__((noinline)) enum way way_choose(struct gf_conn *conn, uint3
             if (gf_borrow_is_on(worker))
                 owner = gf_borrow_take(worker, worker->homes[ahead->partition]);
             if (!owner)
-                return count == GF_CONN_AHEAD && gf_borrow_may_wait(conn) ? WAY_LATER : WAY_BATCH;
+                return WAY_BATCH;
             conn->has_hopped = true;
         }
         ahead->keyspace = gf_prefetch_keyspace(owner, ahead->partition, conn->session.db);
     }
-    if (count > 0 && worker->ahead[0].located) /* any other may wait again */
-        conn->borrow_since_ns = 0;
     return worker->borrowing.taken_count > 0 ? WAY_AT_HAND : WAY_EACH;
 }
 
@@ -190,7 +187,7 @@ static inline enum way ahead_prepare(struct gf_conn *conn, uint32_t count)
     struct gf_worker *worker = conn->worker;
     enum way way = worker->core->count > 1 ? way_choose(conn, count) : WAY_EACH;
 
-    if (way >= WAY_BATCH || count < 2)
+    if (way == WAY_BATCH || count < 2)
         return way;
     for (struct gf_ahead *ahead = worker->ahead; way == WAY_EACH && ahead < worker->ahead + count;
          ahead++)
@@ -272,8 +269,6 @@ static uint32_t run_ahead(struct gf_conn *conn, const char *data, uint32_t count
     enum way way = ahead_prepare(conn, count);
     uint32_t i;
 
-    if (way == WAY_LATER)
-        return 0;
     for (i = 0; i < count; i++) {
         struct gf_ahead *ahead = &worker->ahead[i];
         uint32_t ran;

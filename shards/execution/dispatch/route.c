@@ -210,17 +210,17 @@ static bool is_cold(const struct gf_conn *conn, const struct gf_ahead *ahead,
     return conn->worker->cold && gf_cold_command_would_block(conn->worker, command);
 }
 
-static enum gf_borrow_result run_borrowed(struct gf_conn *conn, const struct gf_ahead *ahead,
-                                          const struct gf_bytes *words, struct gf_plan *plan)
+/* Returns whether it has run. */
+static bool run_borrowed(struct gf_conn *conn, const struct gf_ahead *ahead,
+                         const struct gf_bytes *words, struct gf_plan *plan)
 {
     struct gf_borrow borrow;
-    enum gf_borrow_result result = gf_borrow_begin(&borrow, conn, plan, ahead->command->flags);
+    bool runs;
 
-    if (result != GF_BORROW_DONE)
-        return result;
-    if (is_long(conn, ahead, words, plan) || is_cold(conn, ahead, words)) {
-        result = GF_BORROW_NEVER;
-    } else {
+    if (!gf_borrow_begin(&borrow, conn, plan))
+        return false;
+    runs = !is_long(conn, ahead, words, plan) && !is_cold(conn, ahead, words);
+    if (runs) {
         run_at_once(conn, conn->worker, ahead, words, plan);
         conn->worker->balance.stalls += (ahead->command->flags & GF_WRITE) &&
                                         plan->cores_count > 1 && !gf_command_is_sum(ahead->command);
@@ -228,14 +228,13 @@ static enum gf_borrow_result run_borrowed(struct gf_conn *conn, const struct gf_
         conn->worker->counters.commands_multi++;
     }
     gf_borrow_end(&borrow);
-    return result;
+    return runs;
 }
 
 static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
                              const struct gf_bytes *words, struct gf_plan *plan)
 {
     struct gf_worker *worker = conn->worker;
-    enum gf_borrow_result borrowed;
 
     if ((ahead->command->flags & GF_GROWS) && !gf_worker_has_room(worker, 0)) {
         gf_answer_error(conn, GF_MSG_OOM, NULL); /* before any part of it ran */
@@ -243,14 +242,9 @@ static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
         return true;
     }
     conn->has_hopped = true;
-    borrowed = run_borrowed(conn, ahead, words, plan);
-    if (borrowed == GF_BORROW_DONE)
+    if (run_borrowed(conn, ahead, words, plan) || gf_batching_add(conn, ahead, 1) == 1)
         return true;
-    if (gf_batching_add(conn, ahead, 1) == 1) {
-        conn->borrow_since_ns = 0;
-        return true;
-    }
-    if (borrowed == GF_BORROW_LATER || gf_batching_wait(conn, ahead))
+    if (gf_batching_wait(conn, ahead))
         return false;
     if (conn->requests_count > 0) { /* a job keeps its order only with other jobs */
         gf_conn_drain(conn);
@@ -329,7 +323,6 @@ static bool joins_without_plan(struct gf_conn *conn, const struct gf_ahead *ahea
         gf_balance_is_gathered(&conn->worker->balance) || !gf_batching_may_begin(conn))
         return false;
     conn->order.was_split = false;
-    conn->borrow_since_ns = 0;
     return gf_batching_add(conn, ahead, 1) == 1;
 }
 

@@ -5,7 +5,6 @@
 #include "modules/registry.h"
 #include "shards/base/stats/timing.h"
 #include "shards/execution/batches/batching.h"
-#include "shards/execution/batches/borrow.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/dispatch/session.h"
 #include "shards/execution/jobs/request_run.h"
@@ -59,29 +58,6 @@ static bool must_pause(const struct gf_conn *conn)
     return gf_page_in_trim(&in, 0);
 }
 
-static enum gf_borrow_result exec_borrowed(struct gf_conn *conn, const struct gf_command *exec,
-                                           const struct gf_plan *plan)
-{
-    struct gf_worker *worker = conn->worker;
-    struct gf_transaction *transaction = conn->transaction;
-    struct gf_borrow borrow;
-    enum gf_borrow_result result =
-        gf_borrow_begin(&borrow, conn, plan, transaction->flags & GF_WRITE);
-
-    if (result != GF_BORROW_DONE)
-        return result;
-    if (must_pause(conn)) {
-        result = GF_BORROW_NEVER;
-    } else {
-        transaction->is_borrowed = true;
-        worker->balance.stalls += !gf_batching_takes_exec(transaction);
-        worker->counters.commands_multi++;
-        gf_request_run_here(worker, request_make(conn, exec));
-    }
-    gf_borrow_end(&borrow);
-    return result;
-}
-
 /* Its answer may still wait for the disk. */
 static void exec_here(struct gf_conn *conn, const struct gf_command *exec)
 {
@@ -102,7 +78,6 @@ static bool exec_route(struct gf_conn *conn, const struct gf_command *exec, stru
     bool is_here = !spans && (plan->keys_count == 0 || plan->core == worker->core->id);
     bool is_monitored = (worker->attention & GF_ATTENTION_MONITOR) != 0;
     uint16_t owner = is_here || spans || is_monitored ? worker->core->id : plan->core;
-    enum gf_borrow_result borrowed = GF_BORROW_NEVER;
     struct gf_request *request;
 
     if (is_here && (plan->keys_count == 0 || gf_plan_is_free(plan, &worker->locks)) &&
@@ -111,12 +86,9 @@ static bool exec_route(struct gf_conn *conn, const struct gf_command *exec, stru
         return true;
     }
     conn->has_hopped |= plan->cores_count > 1;
-    if (!is_monitored && plan->cores_count > 1)
-        borrowed = exec_borrowed(conn, exec, plan);
-    if (borrowed != GF_BORROW_NEVER)
-        return borrowed == GF_BORROW_DONE;
     if (!gf_batching_has_room(worker, owner))
         return false;
+    worker->balance.stalls += spans;
     request = request_make(conn, exec);
     request->owner = owner;
     gf_conn_hold(conn);
@@ -151,8 +123,8 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
         gf_transaction_start_job(transaction);
         return true;
     }
-    if (!gf_borrow_is_usual(worker) &&
-        (joined = gf_batching_add_exec(conn, exec)) != GF_BATCHING_NEVER)
+    joined = gf_batching_add_exec(conn, exec);
+    if (joined != GF_BATCHING_NEVER)
         return joined == GF_BATCHING_JOINED;
     gf_plan_init(&plan, worker, exec);
     gf_transaction_plan(&plan, transaction);

@@ -93,8 +93,9 @@ static void job_make_plain(struct gf_worker *worker, struct gf_job *job, const s
 
     job->errand.pipelined = !transaction || transaction->errand.pipelined;
     job->run = transaction ? transaction_run : request->waiter ? stand_in_run : command_run;
-    gf_job_make_plain(worker, job,
-                      transaction ? (struct gf_hold_use){.changes = true} : use_of(request, plan));
+    job->is_plain = true;
+    if (!transaction)
+        job->use = use_of(request, plan);
     job->shares = spans && may_share(job);
     job->has_own_log = !spans && (plan->keys_count == 0 || plan->core == request->owner);
     worker->counters.commands_multi += spans;

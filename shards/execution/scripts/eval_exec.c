@@ -275,10 +275,9 @@ void gf_job_complete_exec(struct gf_worker *worker, struct gf_job *job)
     job->is_over_nodes = transaction->is_over_nodes;
     if (job->is_over_nodes)
         gf_request_retire(worker, job->request);
-    if (transaction->has_scripts || job->is_over_nodes || needs_token)
-        job->roams |= transaction->needs_all_keys || needs_token || any_roams(transaction);
+    job->is_plain = !transaction->has_scripts && !job->is_over_nodes && !needs_token;
+    if (job->is_plain)
+        job->use.is_whole = transaction->needs_all_keys;
     else
-        gf_job_make_plain(
-            worker, job,
-            (struct gf_hold_use){.is_whole = transaction->needs_all_keys, .changes = true});
+        job->roams |= transaction->needs_all_keys || needs_token || any_roams(transaction);
 }

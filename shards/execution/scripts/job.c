@@ -107,7 +107,6 @@ static void job_done(struct gf_worker *worker, struct gf_errand *errand)
 
     if (job->is_in_doubt)
         conn->is_in_doubt = true;
-    worker->plain_jobs_live -= job->is_plain;
     if (job->transaction)
         job->transaction->errand.done(worker, &job->transaction->errand);
     else if (job->script.program)
@@ -143,13 +142,6 @@ struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max)
     conn->attention |= GF_ATTENTION_SCRIPTS;
     gf_conn_pin(conn);
     return job;
-}
-
-void gf_job_make_plain(struct gf_worker *worker, struct gf_job *job, struct gf_hold_use use)
-{
-    job->is_plain = true;
-    job->use = use;
-    worker->plain_jobs_live++;
 }
 
 void gf_job_add_tag(struct gf_job *job, const struct gf_eval *script)

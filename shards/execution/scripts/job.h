@@ -71,9 +71,6 @@ static inline bool gf_job_is_closed(const struct gf_job *job)
 /* gf_job_create - as the errand of `request`, with room for so many keys. */
 struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max);
 
-/* gf_job_make_plain - before it starts. */
-void gf_job_make_plain(struct gf_worker *worker, struct gf_job *job, struct gf_hold_use use);
-
 /* gf_job_add_tag - one more key, which stands for the script's hash tag, if it has one and may
  * write. So two scripts of one tag never come to want each other's keys. */
 void gf_job_add_tag(struct gf_job *job, const struct gf_eval *script);

@@ -45,7 +45,6 @@ struct gf_transaction *gf_transaction_detach(struct gf_conn *conn)
 
 void gf_transaction_end(struct gf_conn *conn)
 {
-    conn->borrow_since_ns = 0;
     if (!conn->transaction)
         return;
     gf_transaction_free(conn->worker, gf_transaction_detach(conn));

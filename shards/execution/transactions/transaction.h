@@ -10,8 +10,8 @@
  * the transaction. EXEC takes the first of these ways that is open to it:
  *
  *   rows      Its commands are plain and independent: they go into batches (batching.h).
- *   at once   Its commands are plain and short, and their keys are free, in memory and at hand: on
- *             this core, or on borrowed ones (borrow.h). It needs no lock and no fiber.
+ *   at once   Its commands are plain and short, and their keys are free, in memory and on this core.
+ *             It needs no lock and no fiber.
  *   a job     It locks its keys and the watched ones, and may pause (scripts/job.h).
  *
  * A command is *plain* if it uses only the keys that it names: no session, no script, no guard.
@@ -69,7 +69,6 @@ struct gf_transaction {
     struct gf_bytes *exec_word;    /* as the client spelled it; owned                        */
     uint64_t duration_ns;          /* of its commands                                        */
     struct gf_list watches;        /* gf_watch.link: were the connection's                   */
-    bool is_borrowed;              /* it runs on the partitions of sleeping cores (borrow.h) */
     bool is_halted;                /* one of the source has ended at an error */
 };
 

@@ -14,7 +14,6 @@
 #include "shards/execution/run/source_mode.h"
 #include "shards/execution/transactions/transaction.h"
 #include "shards/execution/transactions/watch.h"
-#include "shards/server.h"
 #include "shards/storage/cold/command.h"
 #include "shards/worker.h"
 
@@ -105,8 +104,7 @@ struct at_once {
     struct gf_transaction_runner runner;
     struct gf_worker *worker;
     struct gf_transaction *transaction;
-    uint64_t now_ms;                /* the time of all its commands */
-    struct gf_staged_entry *staged; /* for the logs of borrowed cores; owned */
+    uint64_t now_ms; /* the time of all its commands */
 };
 
 static void command_run(struct gf_transaction_runner *runner, struct gf_queued *queued,
@@ -122,8 +120,7 @@ static void command_run(struct gf_transaction_runner *runner, struct gf_queued *
                                   queued->words, queued->words_count, &reply);
 
     run.now_ms = at_once->now_ms;
-    run.staged = transaction->is_borrowed && worker->record.on ? &at_once->staged : NULL;
-    run.own_log = !transaction->is_borrowed;
+    run.own_log = true;
     run.admitted = true;
     gf_plan_init(&plan, worker, queued->command);
     if (gf_plan_keys(&plan, queued->words, queued->words_count)) {
@@ -135,20 +132,6 @@ static void command_run(struct gf_transaction_runner *runner, struct gf_queued *
     gf_run_command(worker, &run);
     gf_request_wait_for(request, run.position);
     gf_transaction_report(worker, transaction, queued, run.duration_ns);
-}
-
-/* To the logs of their owners, in the epoch of the borrowing. */
-static void staged_append(struct gf_worker *worker, struct gf_staged_entry *staged)
-{
-    for (const struct gf_staged_entry *entry = staged; entry; entry = entry->next) {
-        struct gf_worker *owner =
-            &worker->server->workers[worker->server->router.owners[entry->partition]];
-
-        gf_core_enter(owner->core);
-        gf_record_staged(owner, entry, &(struct gf_joint){0});
-    }
-    gf_core_enter(worker->core);
-    gf_staged_entries_free(staged);
 }
 
 static bool run_at_once(struct gf_worker *worker, struct gf_request *request)
@@ -167,8 +150,6 @@ static bool run_at_once(struct gf_worker *worker, struct gf_request *request)
         gf_transaction_run(transaction, &at_once.runner);
     else if (worker->record.on) /* the abort tells of a change */
         gf_request_wait_for(request, gf_durable_seen(worker));
-    if (at_once.staged)
-        staged_append(worker, at_once.staged);
     gf_timing_batch(worker);
     if (gf_embargo_is_on(worker) && gf_transaction_uses_data(transaction))
         gf_request_wait_for(request, gf_durable_seen(worker)); /* for WATCH, too */

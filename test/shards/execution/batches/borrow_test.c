@@ -73,23 +73,6 @@ Test(borrow, runs_a_command_whose_keys_are_all_on_the_other_core)
     cr_assert_eq(node_worker(&node, 0)->counters.commands_remote, 2);
 }
 
-Test(borrow, runs_exec)
-{
-    run_beside_sleeper("MULTI\r\nINCR %s\r\nRPUSH %s x y\r\nEXEC\r\n",
-                       "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n:2\r\n");
-    cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 0);
-}
-
-Test(borrow, exec_sees_that_a_watched_key_has_changed)
-{
-    node_client_format(&client, "WATCH %s\r\n", far);
-    node_client_expect(&client, "+OK\r\n");
-    node_client_format(&other, "SET %s 1\r\n", far);
-    node_client_expect(&other, "+OK\r\n");
-    run_beside_sleeper("MULTI\r\nINCR %s\r\nEXEC\r\n", "+OK\r\n+QUEUED\r\n*-1\r\n");
-    cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 0);
-}
-
 Test(borrow, serves_a_client_that_waits_on_the_other_core)
 {
     node_client_format(&other, "BLPOP %s 0\r\n", far);
@@ -120,8 +103,7 @@ Test(borrow, does_not_pass_a_lock)
     node_client_expect(&client, "+OK\r\n");
 }
 
-/* It waits a moment for the other core to fall asleep, but not for ever. */
-Test(borrow, takes_locks_if_the_other_core_stays_awake)
+Test(borrow, takes_locks_if_the_other_core_is_awake)
 {
     node_client_format(&client, "MSETNX %s a %s b\r\n", near, far);
     while (client.in_size == 0) {
@@ -132,17 +114,12 @@ Test(borrow, takes_locks_if_the_other_core_stays_awake)
     cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 1);
 }
 
-/* If this thread was stopped for long, the command has given up for another reason. */
-Test(borrow, is_usual_again_once_that_core_sleeps)
+Test(borrow, goes_on_once_that_core_sleeps)
 {
     node_client_format(&client, "MSETNX %s a %s b\r\n", near, far);
-    while (node_worker(&node, 0)->counters.lock_rounds == 0)
-        node_turn_all(&node, 1);
-    node_stop_clock(&node);
     node_client_expect(&client, ":1\r\n");
-    run_beside_sleeper("MSET %s a %s b\r\n", "+OK\r\n");
-    cr_assert(gf_borrow_is_usual(node_worker(&node, 0)) ||
-              !node_worker(&node, 0)->borrowing.rests_for_core);
+    run_beside_sleeper("RENAME %s %s\r\n", "+OK\r\n");
+    cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 1);
 }
 
 Test(borrow, books_a_reply_where_it_is_freed)
