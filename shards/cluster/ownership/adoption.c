@@ -268,11 +268,9 @@ static void pause_put(struct gf_chain *out, const struct gf_worker *worker)
 
     if (worker->pause.until_ms <= now_ms || worker->settings.client_pause_status[0])
         return;
-    gf_resp_put_header(out, '*', 4);
-    gf_resp_put_word(out, GF_BYTES("CLIENT"));
-    gf_resp_put_word(out, GF_BYTES("PAUSE"));
-    gf_resp_put_number(out, worker->pause.until_ms - now_ms);
-    gf_resp_put_word(out, worker->pause.writes_only ? GF_BYTES("WRITE") : GF_BYTES("ALL"));
+    gf_resp_put_request(out, GF_WORDS(GF_BYTES("CLIENT"), GF_BYTES("PAUSE"),
+                                      GF_WORD_OF(worker->pause.until_ms - now_ms),
+                                      gf_bytes_of(worker->pause.writes_only ? "WRITE" : "ALL")));
 }
 
 /* Only those of SCRIPT LOAD: whoever has used EVAL has the text, and expects NOSCRIPT. */

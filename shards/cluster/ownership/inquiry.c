@@ -51,18 +51,15 @@ static void question_send(struct gf_inquiry *inquiry)
     uint16_t partition = inquiry->partitions[inquiry->asked];
     uint16_t node =
         partition < map->partitions_count ? map->partitions[partition].owner : GF_NO_NODE;
-    struct gf_chain *out;
 
     question_end(inquiry, GF_EVIDENCE_LATER);
     if (node == GF_NO_NODE || gf_relay_is_resting(gf_relay_to(worker, node)))
         return;
     inquiry->circuit = gf_circuit_ask(gf_relay_to(worker, node), &(struct gf_circuit_terms){0},
                                       question_answered, inquiry);
-    out = gf_circuit_out(inquiry->circuit);
-    gf_resp_put_header(out, '*', 3);
-    gf_resp_put_word(out, GF_BYTES("@part"));
-    gf_resp_put_number(out, partition);
-    gf_resp_put_number(out, inquiry->number);
+    gf_resp_put_request(
+        gf_circuit_out(inquiry->circuit),
+        GF_WORDS(GF_BYTES("@part"), GF_WORD_OF(partition), GF_WORD_OF(inquiry->number)));
     gf_timer_start(worker->core, &inquiry->timer,
                    gf_directory_timeouts_ns(worker, GF_LEASE_TIMEOUTS));
 }

@@ -52,14 +52,11 @@ static void question_ask(struct gf_pacing *pacing, uint16_t node)
     pacing->circuit = gf_circuit_ask(gf_relay_to(pacing->worker, node),
                                      &(struct gf_circuit_terms){0}, question_answered, pacing);
     out = gf_circuit_out(pacing->circuit);
-    if (pacing->state == GF_PACING_SETTLING) {
+    if (pacing->state == GF_PACING_SETTLING)
         gf_resp_put_request(out, &GF_BYTES("@searchable"), 1);
-        return;
-    }
-    gf_resp_put_header(out, '*', 3);
-    gf_resp_put_word(out, GF_BYTES("@preview"));
-    gf_resp_put_number(out, pacing->partition);
-    gf_resp_put_number(out, pacing->move);
+    else
+        gf_resp_put_request(out, GF_WORDS(GF_BYTES("@preview"), GF_WORD_OF(pacing->partition),
+                                          GF_WORD_OF(pacing->move)));
 }
 
 static const struct gf_map_partition *latest_of(const struct gf_cluster_map *map)

@@ -29,21 +29,15 @@ static enum gf_wish_result request_ask(struct gf_batch *batch, struct gf_wish *w
     const struct gf_cluster_map *map = &worker->directory->map;
     struct gf_round_of_nodes round;
     struct gf_party *party;
-    struct gf_chain *out;
     struct gf_bytes rest;
     int64_t result;
 
     gf_round_init(&round, batch);
     party = gf_round_add(&round, gf_cluster_map_find_life(map, map->leader_life));
-    out = gf_party_request(party);
-    gf_resp_put_header(out, '*', 7);
-    gf_resp_put_word(out, GF_BYTES("@wish"));
-    gf_resp_put_number(out, wish->kind);
-    gf_resp_put_word(out, wish->subject);
-    gf_resp_put_word(out, wish->request);
-    gf_resp_put_number(out, wish->term);
-    gf_resp_put_number(out, wish->version);
-    gf_resp_put_number(out, wish->known_version);
+    gf_resp_put_request(gf_party_request(party),
+                        GF_WORDS(GF_BYTES("@wish"), GF_WORD_OF(wish->kind), wish->subject,
+                                 wish->request, GF_WORD_OF(wish->term), GF_WORD_OF(wish->version),
+                                 GF_WORD_OF(wish->known_version)));
     (void)gf_round_await(&round, gf_directory_timeouts_ns(worker, 2));
     rest = gf_resp_body(gf_party_reply(party));
     result = gf_resp_number(gf_resp_next(&rest));

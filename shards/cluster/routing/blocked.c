@@ -301,9 +301,8 @@ static void turns_pass(struct gf_blocked *blocked)
         scout->has_turn = false;
         out = gf_circuit_out(
             gf_circuit_ask(scout->relay, &(struct gf_circuit_terms){0}, pass_answered, NULL));
-        gf_resp_put_header(out, '*', 2);
-        gf_resp_put_word(out, GF_BYTES("@pass"));
-        gf_resp_put_number(out, gf_circuit_number(scout->circuit));
+        gf_resp_put_request(
+            out, GF_WORDS(GF_BYTES("@pass"), GF_WORD_OF(gf_circuit_number(scout->circuit))));
     }
 }
 

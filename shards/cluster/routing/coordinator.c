@@ -180,9 +180,7 @@ static bool has_keys(const struct gf_party *party)
 
 static void step_send(struct gf_party *party, const char *name, bool flag)
 {
-    struct gf_bytes words[] = {gf_bytes_of(name), flag ? GF_BYTES("1") : GF_BYTES("0")};
-
-    gf_resp_put_request(gf_party_request(party), words, GF_COUNT(words));
+    gf_resp_put_request(gf_party_request(party), GF_WORDS(gf_bytes_of(name), GF_WORD_OF(flag)));
 }
 
 /* A job with keys of its own cannot wait for an index, which may need those keys. */

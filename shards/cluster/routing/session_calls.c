@@ -186,18 +186,13 @@ static enum gf_message_id track_check(struct span *span)
     uint64_t id = redirect_of(span->call);
     uint16_t node = gf_listeners_node_of(worker, id);
     struct gf_party *party;
-    struct gf_chain *out;
 
     gf_listeners_renew(span->conn); /* RESET may have ended its tracking */
     if (node == GF_NO_NODE)
         return GF_MSG_NONE;
     party = gf_round_add(&span->round, node);
-    out = gf_party_request(party);
-    gf_resp_put_header(out, '*', 4);
-    gf_resp_put_word(out, GF_BYTES("CLIENT"));
-    gf_resp_put_word(out, GF_BYTES("LIST"));
-    gf_resp_put_word(out, GF_BYTES("ID"));
-    gf_resp_put_number(out, id);
+    gf_resp_put_request(gf_party_request(party), GF_WORDS(GF_BYTES("CLIENT"), GF_BYTES("LIST"),
+                                                          GF_BYTES("ID"), GF_WORD_OF(id)));
     (void)gf_round_await(&span->round, gf_directory_timeouts_ns(worker, ANSWER_TIMEOUTS));
     return gf_resp_number(gf_party_reply(party)) > (int64_t)strlen("txt:")
                ? GF_MSG_NONE

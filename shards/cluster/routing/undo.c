@@ -8,6 +8,7 @@
 #include "shards/cluster/ownership/move_notes.h"
 #include "shards/cluster/routing/job.h"
 #include "shards/cluster/routing/where.h"
+#include "shards/cluster/transport/resp.h"
 #include "shards/execution/scripts/batch.h"
 #include "shards/execution/scripts/cold_keys.h"
 #include "shards/execution/scripts/late_keys.h"
@@ -324,8 +325,7 @@ void gf_undo_before_key(struct gf_undo *undo, uint32_t db, struct gf_bytes key)
 /* MOVE and COPY name another database. */
 static bool may_write_db(const struct gf_call *call, uint32_t db)
 {
-    char text[GF_I64_TEXT_MAX];
-    struct gf_bytes number = {.data = text, .size = gf_u64_format(text, db)};
+    struct gf_bytes number = GF_WORD_OF(db);
 
     for (uint32_t i = 2; i < call->words_count; i++) {
         if (gf_bytes_equal(call->words[i], number))
@@ -393,13 +393,10 @@ static void command_run(struct gf_undo *undo, uint32_t db, const struct gf_bytes
 
 static void swap_undo(struct gf_undo *undo, const struct gf_undo_record *record, bool restores)
 {
-    char a[GF_I64_TEXT_MAX], b[GF_I64_TEXT_MAX];
-    struct gf_bytes words[] = {GF_BYTES("SWAPDB"),
-                               {a, gf_u64_format(a, record->keyed.db)},
-                               {b, gf_u64_format(b, record->other_db)}};
-
     if (restores) {
-        command_run(undo, 0, words, GF_COUNT(words));
+        command_run(undo, 0,
+                    GF_WORDS(GF_BYTES("SWAPDB"), GF_WORD_OF(record->keyed.db),
+                             GF_WORD_OF(record->other_db)));
         return;
     }
     command_run(undo, record->keyed.db, &GF_BYTES("FLUSHDB"), 1);

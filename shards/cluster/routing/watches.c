@@ -208,13 +208,10 @@ bool gf_watches_check(struct gf_coordinator *c, const struct gf_conn *conn)
 
     while ((set = set_next(conn->remote, set)))
         holds &= party_of(c, set) != NULL;
-    while (holds && (set = set_next(conn->remote, set))) {
-        struct gf_chain *out = gf_party_request(party_of(c, set));
-
-        gf_resp_put_header(out, '*', 2);
-        gf_resp_put_word(out, GF_BYTES("@watched"));
-        gf_resp_put_number(out, gf_circuit_number(set->circuit));
-    }
+    while (holds && (set = set_next(conn->remote, set)))
+        gf_resp_put_request(
+            gf_party_request(party_of(c, set)),
+            GF_WORDS(GF_BYTES("@watched"), GF_WORD_OF(gf_circuit_number(set->circuit))));
     (void)gf_coordinator_await(c);
     for (uint32_t i = 0; i < c->round.count; i++) {
         struct gf_party *party = c->round.parties[i];

@@ -57,6 +57,14 @@ struct gf_bytes gf_resp_next_text(struct gf_bytes *rest);
 struct gf_bytes gf_resp_format_header(char room[GF_RESP_HEADER_SIZE_MAX], char type,
                                       uint64_t number);
 
+/* GF_WORDS - two arguments: an array of these words, and their count. */
+#define GF_WORDS(...)                                                                              \
+    (const struct gf_bytes[]){__VA_ARGS__},                                                        \
+        (uint32_t)(sizeof((const struct gf_bytes[]){__VA_ARGS__}) / sizeof(struct gf_bytes))
+
+/* GF_WORD_OF - the digits of an unsigned number. They last until the end of the block. */
+#define GF_WORD_OF(number) gf_bytes_of_u64((char[GF_I64_TEXT_MAX]){0}, number)
+
 /* A request is a header with the number of its words, and each word. */
 void gf_resp_put_header(struct gf_chain *out, char type, uint64_t number);
 void gf_resp_put_word(struct gf_chain *out, struct gf_bytes word);

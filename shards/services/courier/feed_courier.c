@@ -5,6 +5,7 @@
 
 #include "core/alloc.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/cluster/transport/resp.h"
 #include "shards/server.h"
 #include "shards/services/courier/pickup.h"
 #include "shards/storage/hints/feed_hint.h"
@@ -228,7 +229,6 @@ void gf_feed_courier_run(struct gf_courier *courier)
 {
     const struct gf_worker *worker = courier->worker;
     size_t count = worker->server->router.partitions_count;
-    char index[GF_I64_TEXT_MAX];
     struct carrier carrier = {
         .pickup = {.courier = courier,
                    .hidden = courier->index,
@@ -237,7 +237,7 @@ void gf_feed_courier_run(struct gf_courier *courier)
                    .weigh = hint_weigh,
                    .first_key = worker->record.on ? NULL : loss_key_of},
         .courier = courier,
-        .index = gf_bytes_of_u64(index, courier->index),
+        .index = GF_WORD_OF(courier->index),
         .origins = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(struct origin)),
         .partitions = gf_alloc(GF_MEMORY_OTHER, count * sizeof(uint16_t)),
     };

@@ -3,6 +3,7 @@
 #include "core/text.h"
 #include "modules/command/command.h"
 #include "protocol/reply_budget.h"
+#include "shards/cluster/transport/resp.h"
 #include "shards/services/courier/site_steps.h"
 #include "shards/services/courier/sweeper.h"
 #include "shards/storage/hints/departure.h"
@@ -54,11 +55,10 @@ static void records_read(struct gf_exec *x, struct gf_key_edit *edit)
         return;
     array = gf_reply_array_open(x->reply);
     for (size_t size = 0; got == READ_STEP && size < READ_SIZE; count += got) {
-        char first[GF_I64_TEXT_MAX], last[GF_I64_TEXT_MAX];
-        struct gf_bytes records = gf_key_edit_run(
-            edit, gf_hints_db(edit->cause.worker, index),
-            GF_EDIT_WORDS(GF_BYTES("LRANGE"), edit->key, gf_bytes_of_u64(first, count),
-                          gf_bytes_of_u64(last, count + READ_STEP - 1)));
+        struct gf_bytes records =
+            gf_key_edit_run(edit, gf_hints_db(edit->cause.worker, index),
+                            GF_EDIT_WORDS(GF_BYTES("LRANGE"), edit->key, GF_WORD_OF(count),
+                                          GF_WORD_OF(count + READ_STEP - 1)));
 
         got = gf_resp_count(records);
         if (got > 0)

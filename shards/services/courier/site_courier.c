@@ -6,6 +6,7 @@
 #include "modules/keyspace/stub.h"
 #include "modules/sites/sites.h"
 #include "shards/base/placement/local_map.h"
+#include "shards/cluster/transport/resp.h"
 #include "shards/server.h"
 #include "shards/services/courier/pickup.h"
 #include "shards/services/courier/site_dialog.h"
@@ -255,9 +256,8 @@ static struct letters sequels_read(struct carrier *c, struct gf_buf *replies)
 /* The caller owns the replies. */
 static struct gf_buf messages_send(struct carrier *c, struct letters it, uint64_t deadline_ms)
 {
-    char numbers[2][GF_I64_TEXT_MAX];
-    struct gf_bytes side = gf_bytes_of_u64(numbers[0], c->dialog.site->side);
-    struct gf_bytes deadline = gf_bytes_of_u64(numbers[1], deadline_ms);
+    struct gf_bytes side = GF_WORD_OF(c->dialog.site->side);
+    struct gf_bytes deadline = GF_WORD_OF(deadline_ms);
     struct gf_buf replies;
 
     while (letter_next(c, &it))
@@ -345,7 +345,6 @@ void gf_site_courier_run(struct gf_courier *courier)
     struct gf_destinations *own =
         gf_destinations_create(gf_bytes_of(courier->worker->settings.hint_destinations));
     const struct gf_destination *site = &own->all[GF_SITE_INDEX];
-    char link[GF_I64_TEXT_MAX];
     struct carrier c = {
         .courier = courier,
         .dialog = {.courier = courier, .site = site},
@@ -355,7 +354,7 @@ void gf_site_courier_run(struct gf_courier *courier)
                    .partition_keys_max = ROUND_KEYS,
                    .weigh = hint_weigh},
         .copy = {.courier = courier, .site = site, .link = courier->number},
-        .link = gf_bytes_of_u64(link, courier->number),
+        .link = GF_WORD_OF(courier->number),
         .contact_ns = courier->worker->core->now_ns,
     };
 

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "core/text.h"
+#include "shards/cluster/transport/resp.h"
 #include "shards/worker.h"
 
 #define PATIENCE_NS (10 * GF_SECOND_NS) /* without a byte in either direction */
@@ -135,10 +136,8 @@ static bool connection_open(struct gf_site_dialog *dialog)
 
 static void hello_add(struct gf_site_dialog *dialog, uint64_t link, uint64_t beat, bool steps)
 {
-    char numbers[2][GF_I64_TEXT_MAX];
     const struct gf_bytes words[] = {GF_BYTES("SITE.HELLO"), dialog->site->prefixes[0],
-                                     gf_bytes_of_u64(numbers[0], link),
-                                     gf_bytes_of_u64(numbers[1], beat), GF_BYTES("STEP")};
+                                     GF_WORD_OF(link), GF_WORD_OF(beat), GF_BYTES("STEP")};
 
     gf_courier_add(dialog->courier, words, GF_COUNT(words) - !steps);
 }

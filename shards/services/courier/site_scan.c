@@ -2,15 +2,14 @@
 #include "shards/services/courier/site_scan.h"
 
 #include "core/text.h"
+#include "shards/cluster/transport/resp.h"
 
 #define PAGE_KEYS "1000"
 
 static void adopt_add(const struct gf_site_scan *scan, struct gf_bytes key)
 {
-    char link[GF_I64_TEXT_MAX];
-
     gf_courier_add(scan->courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("ADOPT"), key,
-                                                gf_bytes_of_u64(link, scan->link)));
+                                                GF_WORD_OF(scan->link)));
 }
 
 /* Takes keys off a page, up to the next covered one. */
@@ -73,7 +72,6 @@ static bool is_still_crowded(struct gf_site_scan *scan)
 
 bool gf_site_scan_step(struct gf_site_scan *scan)
 {
-    char cursor[GF_I64_TEXT_MAX];
     struct gf_buf page = {0};
     struct gf_bytes replies;
     bool is_done;
@@ -81,9 +79,8 @@ bool gf_site_scan_step(struct gf_site_scan *scan)
     GF_ASSERT(!scan->is_over);
     if (scan->is_crowded && is_still_crowded(scan))
         return false;
-    gf_courier_add(scan->courier,
-                   GF_EDIT_WORDS(GF_BYTES("SCAN"), gf_bytes_of_u64(cursor, scan->cursor),
-                                 GF_BYTES("COUNT"), GF_BYTES(PAGE_KEYS)));
+    gf_courier_add(scan->courier, GF_EDIT_WORDS(GF_BYTES("SCAN"), GF_WORD_OF(scan->cursor),
+                                                GF_BYTES("COUNT"), GF_BYTES(PAGE_KEYS)));
     replies = gf_courier_run(scan->courier);
     gf_buf_add(&page, gf_courier_next(scan->courier, &replies));
     is_done = page.size > 0 && page_adopt(scan, gf_resp_body(gf_buf_bytes(&page)));

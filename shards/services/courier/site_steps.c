@@ -2,6 +2,7 @@
 #include "shards/services/courier/site_steps.h"
 
 #include "core/text.h"
+#include "shards/cluster/transport/resp.h"
 #include "shards/storage/hints/departure.h"
 #include "shards/storage/hints/hints.h"
 #include "shards/storage/hints/linked_key.h"
@@ -42,9 +43,8 @@ static struct gf_bytes state_run(struct gf_key_edit *edit, const struct gf_bytes
 
 static uint64_t fact_read(struct gf_key_edit *edit, enum gf_site_fact fact)
 {
-    char field[GF_I64_TEXT_MAX];
     struct gf_bytes text =
-        state_run(edit, GF_EDIT_WORDS(GF_BYTES("HGET"), edit->key, gf_bytes_of_u64(field, fact)));
+        state_run(edit, GF_EDIT_WORDS(GF_BYTES("HGET"), edit->key, GF_WORD_OF(fact)));
     uint64_t value;
 
     return text.data && gf_bytes_parse_u64(text, &value) ? value : 0;
@@ -52,12 +52,9 @@ static uint64_t fact_read(struct gf_key_edit *edit, enum gf_site_fact fact)
 
 static void fact_raise(struct gf_key_edit *edit, enum gf_site_fact fact, uint64_t value)
 {
-    char field[GF_I64_TEXT_MAX], text[GF_I64_TEXT_MAX];
-
     if (value > fact_read(edit, fact))
-        (void)state_run(edit,
-                        GF_EDIT_WORDS(GF_BYTES("HSET"), edit->key, gf_bytes_of_u64(field, fact),
-                                      gf_bytes_of_u64(text, value)));
+        (void)state_run(
+            edit, GF_EDIT_WORDS(GF_BYTES("HSET"), edit->key, GF_WORD_OF(fact), GF_WORD_OF(value)));
 }
 
 /* The facts of another link or invitation go. */

@@ -3,6 +3,7 @@
 
 #include "core/text.h"
 #include "modules/keyspace/cursor.h"
+#include "shards/cluster/transport/resp.h"
 #include "shards/services/courier/pickup.h"
 #include "shards/storage/hints/departure.h"
 #include "shards/storage/memory/background.h"
@@ -80,14 +81,13 @@ static size_t orphan_weigh(const struct gf_pickup *pickup, const struct gf_objec
 
 static void orphans_add(struct gf_pickup *pickup)
 {
-    char hidden[GF_I64_TEXT_MAX];
     struct gf_bytes keys;
 
     (void)gf_pickup_fill(pickup);
     keys = gf_buf_bytes(&pickup->keys);
     for (struct gf_picked it; gf_pickup_next(&keys, &it); gf_courier_step(pickup->courier))
         gf_courier_add(pickup->courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("SWEEP"), it.key,
-                                                      gf_bytes_of_u64(hidden, pickup->hidden)));
+                                                      GF_WORD_OF(pickup->hidden)));
 }
 
 static void overdue_add(struct gf_courier *courier)

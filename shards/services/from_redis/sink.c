@@ -27,7 +27,5 @@ void gf_sink_command(struct gf_sink *sink, const struct gf_bytes *words, uint32_
 
 void gf_sink_select(struct gf_sink *sink, uint64_t db)
 {
-    char text[GF_I64_TEXT_MAX];
-
-    GF_SINK_COMMAND(sink, GF_BYTES("SELECT"), gf_bytes_of_u64(text, db));
+    GF_SINK_COMMAND(sink, GF_BYTES("SELECT"), GF_WORD_OF(db));
 }

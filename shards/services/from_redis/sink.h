@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/bytes.h"
+#include "shards/cluster/transport/resp.h"
 
 struct gf_sink {
     void (*add)(struct gf_sink *sink, struct gf_bytes bytes);
@@ -18,6 +19,4 @@ void gf_sink_word(struct gf_sink *sink, struct gf_bytes word);
 void gf_sink_command(struct gf_sink *sink, const struct gf_bytes *words, uint32_t count);
 void gf_sink_select(struct gf_sink *sink, uint64_t db);
 
-#define GF_SINK_COMMAND(sink, ...)                                                                 \
-    gf_sink_command(sink, (struct gf_bytes[]){__VA_ARGS__},                                        \
-                    sizeof((struct gf_bytes[]){__VA_ARGS__}) / sizeof(struct gf_bytes))
+#define GF_SINK_COMMAND(sink, ...) gf_sink_command(sink, GF_WORDS(__VA_ARGS__))

@@ -1,6 +1,7 @@
 /* See audit.h. */
 #include "shards/services/to_redis/audit.h"
 
+#include "shards/cluster/transport/resp.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/services/to_redis/outflow.h"
 #include "shards/services/to_redis/query.h"
@@ -24,21 +25,16 @@
 static void ack_ask(struct gf_outflow *outflow)
 {
     gf_resp_put_request(&outflow->out,
-                        GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("GETACK"), GF_BYTES("*")));
+                        GF_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("GETACK"), GF_BYTES("*")));
 }
 
 static void question_write(struct gf_outflow *outflow, struct gf_bytes script, uint64_t least,
                            uint64_t most)
 {
-    char texts[2][GF_I64_TEXT_MAX];
-    struct gf_bytes eval[] = {GF_BYTES("EVAL"),
-                              script,
-                              GF_BYTES("1"),
-                              KEY,
-                              gf_bytes_of_u64(texts[0], least),
-                              gf_bytes_of_u64(texts[1], most)};
+    struct gf_bytes eval[] = {GF_BYTES("EVAL"),  script,          GF_BYTES("1"), KEY,
+                              GF_WORD_OF(least), GF_WORD_OF(most)};
 
-    gf_resp_put_request(&outflow->out, GF_QUERY_WORDS(GF_BYTES("WATCH"), KEY));
+    gf_resp_put_request(&outflow->out, GF_WORDS(GF_BYTES("WATCH"), KEY));
     gf_resp_put_request(&outflow->out, eval, GF_COUNT(eval));
     outflow->audit.offset = outflow->offset + gf_chain_size(&outflow->out);
     outflow->audit.acks_count = 0;

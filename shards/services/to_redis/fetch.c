@@ -7,6 +7,7 @@
 #include "modules/keyspace/payload.h"
 #include "modules/streams/stream_rdb.h"
 #include "protocol/rdb/payload.h"
+#include "shards/cluster/transport/resp.h"
 #include "shards/services/to_redis/outflow.h"
 #include "shards/services/to_redis/query.h"
 #include "shards/worker.h"
@@ -126,9 +127,9 @@ static void tree_leave_out(struct gf_outflow_fetch *fetch, uint32_t db, struct g
 /* A transaction would do, too, but a server that is full takes none. */
 static void key_ask(struct gf_query *query, struct gf_bytes name)
 {
-    gf_query_add(query, GF_QUERY_WORDS(GF_BYTES("PEXPIRETIME"), name));
-    gf_query_add(query, GF_QUERY_WORDS(GF_BYTES("DUMP"), name));
-    gf_query_add(query, GF_QUERY_WORDS(GF_BYTES("PEXPIRETIME"), name));
+    gf_query_add(query, GF_WORDS(GF_BYTES("PEXPIRETIME"), name));
+    gf_query_add(query, GF_WORDS(GF_BYTES("DUMP"), name));
+    gf_query_add(query, GF_WORDS(GF_BYTES("PEXPIRETIME"), name));
 }
 
 /* Returns whether the expiry was the same before and after. */
@@ -196,10 +197,9 @@ static void batch_fetch(struct gf_outflow_fetch *fetch, uint32_t db, struct gf_b
 static void database_select(struct gf_outflow *outflow, uint32_t db)
 {
     struct gf_query query = {.outflow = outflow};
-    char text[GF_I64_TEXT_MAX];
 
     if (outflow->bridge.conn->session.db != db)
-        (void)gf_query_ask(&query, GF_QUERY_WORDS(GF_BYTES("SELECT"), gf_bytes_of_u64(text, db)));
+        (void)gf_query_ask(&query, GF_WORDS(GF_BYTES("SELECT"), GF_WORD_OF(db)));
     gf_query_deinit(&query);
 }
 
@@ -213,7 +213,7 @@ static struct gf_bytes trees_leave_out(struct gf_outflow_fetch *fetch, uint32_t 
     for (struct gf_bytes rest = names; rest.size > 0;) {
         struct gf_bytes name = gf_resp_next_text(&rest);
 
-        gf_query_add(&types, GF_QUERY_WORDS(GF_BYTES("TYPE"), name));
+        gf_query_add(&types, GF_WORDS(GF_BYTES("TYPE"), name));
     }
     gf_query_run(&types);
     while (names.size > 0 && gf_outflow_is_on(fetch->outflow)) {
@@ -240,7 +240,7 @@ void gf_fetch_keys(struct gf_outflow_fetch *fetch, uint32_t db, struct gf_bytes 
     for (struct gf_bytes rest = names; rest.size > 0;) {
         struct gf_bytes name = gf_resp_next_text(&rest);
 
-        gf_query_add(&sizes, GF_QUERY_WORDS(GF_BYTES("MEMORY"), GF_BYTES("USAGE"), name));
+        gf_query_add(&sizes, GF_WORDS(GF_BYTES("MEMORY"), GF_BYTES("USAGE"), name));
     }
     gf_query_run(&sizes);
     while (names.size > 0 && gf_outflow_is_on(fetch->outflow))
@@ -256,8 +256,7 @@ void gf_fetch_database(struct gf_outflow_fetch *fetch, uint32_t db)
     database_select(fetch->outflow, db);
     do {
         struct gf_query query = {.outflow = fetch->outflow};
-        char text[GF_I64_TEXT_MAX];
-        struct gf_bytes words[] = {GF_BYTES("SCAN"),  gf_bytes_of_u64(text, cursor),
+        struct gf_bytes words[] = {GF_BYTES("SCAN"),  GF_WORD_OF(cursor),
                                    GF_BYTES("COUNT"), GF_BYTES(SCAN_COUNT),
                                    GF_BYTES("TYPE"),  gf_bytes_of(fetch->type ? fetch->type : "")};
         struct gf_bytes page = gf_resp_body(gf_query_ask(&query, words, fetch->type ? 6 : 4));
@@ -276,7 +275,7 @@ struct gf_bytes gf_fetch_libraries(struct gf_query *query)
     static const char of_valkey[] = "server.register_function";
     const struct gf_outflow_terms *terms = &query->outflow->terms;
     struct gf_bytes payload =
-        gf_resp_body(gf_query_ask(query, GF_QUERY_WORDS(GF_BYTES("FUNCTION"), GF_BYTES("DUMP"))));
+        gf_resp_body(gf_query_ask(query, GF_WORDS(GF_BYTES("FUNCTION"), GF_BYTES("DUMP"))));
 
     if (!terms->is_file && !terms->is_valkey && payload.size > 0 &&
         memmem(payload.data, payload.size, of_valkey, strlen(of_valkey)))

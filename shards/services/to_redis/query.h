@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/buf.h"
+#include "shards/cluster/transport/resp.h"
 
 struct gf_outflow;
 
@@ -12,11 +13,6 @@ struct gf_query {
     uint32_t count;       /* of commands */
     struct gf_bytes rest; /* replies that are not taken yet */
 };
-
-/* The two arguments `words, count`. */
-#define GF_QUERY_WORDS(...)                                                                        \
-    (const struct gf_bytes[]){__VA_ARGS__},                                                        \
-        (uint32_t)(sizeof((const struct gf_bytes[]){__VA_ARGS__}) / sizeof(struct gf_bytes))
 
 void gf_query_add(struct gf_query *query, const struct gf_bytes *words, uint32_t count);
 

@@ -9,6 +9,7 @@
 #include "protocol/rdb/document.h"
 #include "protocol/rdb/trie.h"
 #include "protocol/rdb/value_requests.h"
+#include "shards/cluster/transport/resp.h"
 #include "shards/server.h"
 #include "shards/services/to_redis/outflow.h"
 #include "shards/services/to_redis/query.h"
@@ -42,11 +43,8 @@ static void command_write(struct gf_outflow *outflow, const struct gf_bytes *wor
 
 static void select_write(struct gf_resend *resend, uint32_t db)
 {
-    char text[GF_I64_TEXT_MAX];
-
     if (resend->db != db)
-        command_write(resend->fetch.outflow,
-                      GF_QUERY_WORDS(GF_BYTES("SELECT"), gf_bytes_of_u64(text, db)));
+        command_write(resend->fetch.outflow, GF_WORDS(GF_BYTES("SELECT"), GF_WORD_OF(db)));
     resend->db = db;
 }
 
@@ -103,16 +101,15 @@ static void rebuild_write(struct gf_outflow *outflow, struct gf_fetched *fetched
 {
     struct rebuild rebuild = {.outflow = outflow};
     struct gf_rdb_key key = fetched->key;
-    char text[GF_I64_TEXT_MAX];
 
-    command_write(outflow, GF_QUERY_WORDS(GF_BYTES("UNLINK"), key.name));
+    command_write(outflow, GF_WORDS(GF_BYTES("UNLINK"), key.name));
     fetched->reader.key = key.name;
     gf_rdb_requests_init(&rebuild.requests, request_done);
     gf_rdb_value_read(&fetched->reader, &rebuild.requests);
     gf_rdb_requests_deinit(&rebuild.requests);
     if (key.expire_ms != 0)
-        command_write(outflow, GF_QUERY_WORDS(GF_BYTES("PEXPIREAT"), key.name,
-                                              gf_bytes_of_u64(text, key.expire_ms)));
+        command_write(outflow,
+                      GF_WORDS(GF_BYTES("PEXPIREAT"), key.name, GF_WORD_OF(key.expire_ms)));
 }
 
 static void key_write(struct gf_outflow_fetch *fetch, struct gf_fetched *fetched)
@@ -123,7 +120,7 @@ static void key_write(struct gf_outflow_fetch *fetch, struct gf_fetched *fetched
 
     select_write(resend, fetched->db);
     if (size == 0)
-        command_write(outflow, GF_QUERY_WORDS(GF_BYTES("UNLINK"), fetched->key.name));
+        command_write(outflow, GF_WORDS(GF_BYTES("UNLINK"), fetched->key.name));
     else if (gf_rdb_is_portable(&fetched->reader))
         restore_write(outflow, fetched);
     else
@@ -166,7 +163,7 @@ void gf_resend_database(struct gf_resend *resend, uint32_t db)
     losses_forget(outflow, &outflow->marked_streams, db);
     if (gf_fetch_has_database(outflow, db)) {
         select_write(resend, db);
-        command_write(outflow, GF_QUERY_WORDS(GF_BYTES("FLUSHDB"), GF_BYTES("ASYNC")));
+        command_write(outflow, GF_WORDS(GF_BYTES("FLUSHDB"), GF_BYTES("ASYNC")));
     }
     gf_fetch_database(&resend->fetch, db);
 }
@@ -176,8 +173,8 @@ void gf_resend_libraries(struct gf_resend *resend)
     struct gf_query query = {.outflow = resend->fetch.outflow};
     struct gf_bytes payload = gf_fetch_libraries(&query);
 
-    command_write(query.outflow, GF_QUERY_WORDS(GF_BYTES("FUNCTION"), GF_BYTES("RESTORE"), payload,
-                                                GF_BYTES("FLUSH")));
+    command_write(query.outflow,
+                  GF_WORDS(GF_BYTES("FUNCTION"), GF_BYTES("RESTORE"), payload, GF_BYTES("FLUSH")));
     gf_query_deinit(&query);
 }
 

@@ -190,8 +190,7 @@ void gf_export_run(struct gf_outflow *outflow)
     struct gf_query query = {.outflow = outflow};
     struct gf_export_sources sources;
 
-    (void)gf_query_ask(&query,
-                       GF_QUERY_WORDS(GF_BYTES("CLIENT"), GF_BYTES("NO-TOUCH"), GF_BYTES("ON")));
+    (void)gf_query_ask(&query, GF_WORDS(GF_BYTES("CLIENT"), GF_BYTES("NO-TOUCH"), GF_BYTES("ON")));
     gf_query_deinit(&query);
     if (gf_outflow_is_barred(outflow))
         gf_outflow_fail(outflow,

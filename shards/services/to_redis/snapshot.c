@@ -87,7 +87,7 @@ void gf_export_snapshot_prepare(struct gf_export_sources *sources)
         outflow->terms.rdb_version = (uint32_t)outflow->worker->settings.export_rdb_version;
     if (outflow->terms.omits_keys)
         return;
-    gf_export_sources_ask(sources, GF_QUERY_WORDS(GF_BYTES("INFO"), GF_BYTES("keyspace")));
+    gf_export_sources_ask(sources, GF_WORDS(GF_BYTES("INFO"), GF_BYTES("keyspace")));
     for (uint32_t db = 0; db < outflow->worker->settings.databases; db++) {
         if (database_is_suspect(sources, db))
             database_try(outflow, db);
@@ -163,7 +163,7 @@ static int64_t count_ask(struct gf_outflow *outflow, struct gf_bytes subject)
     struct gf_query query = {.outflow = outflow};
     int64_t count;
 
-    gf_query_add(&query, GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("COUNT"), subject));
+    gf_query_add(&query, GF_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("COUNT"), subject));
     gf_query_run(&query);
     count = gf_resp_is(query.rest, ':') ? gf_resp_number(query.rest) : 0;
     gf_query_deinit(&query);

@@ -111,7 +111,7 @@ void gf_export_sources_ask(struct gf_export_sources *sources, const struct gf_by
 void gf_export_sources_tap(struct gf_export_sources *sources, const char *verb)
 {
     gf_export_sources_ask(sources,
-                          GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("tap"), gf_bytes_of(verb)));
+                          GF_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("tap"), gf_bytes_of(verb)));
 }
 
 struct gf_bytes gf_export_sources_text(const struct gf_export_sources *sources, uint32_t index)
