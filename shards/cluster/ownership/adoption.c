@@ -138,16 +138,12 @@ static void item_send(struct gf_adoption *adoption, const struct gf_shared_item 
     struct gf_buf patch = {0}, request = {0};
     const char *option = gf_shared_item_write_patch(item, adoption->sent, &patch);
 
-    if (option) {
-        const struct gf_bytes words[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"), gf_bytes_of(option),
-                                         gf_buf_bytes(&patch), GF_BYTES("PATCH")};
-        struct gf_chain chain = {0};
-
-        gf_resp_put_request(&chain, words, GF_COUNT(words));
-        gf_buf_take_chain(&request, &chain);
-    } else {
+    if (option)
+        gf_resp_add_request(&request,
+                            GF_WORDS(GF_BYTES("CONFIG"), GF_BYTES("SET"), gf_bytes_of(option),
+                                     gf_buf_bytes(&patch), GF_BYTES("PATCH")));
+    else
         gf_shared_item_format(item, &request);
-    }
     request_send(adoption, gf_buf_bytes(&request));
     gf_buf_deinit(&patch);
     gf_buf_deinit(&request);

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "core/alloc.h"
+#include "core/text.h"
 #include "shards/base/placement/directory.h"
-#include "shards/base/placement/wire_format.h"
 #include "shards/base/settings/rope.h"
 #include "shards/cluster/ownership/registrar.h"
 #include "shards/cluster/peers/identity.h"
@@ -61,16 +61,6 @@ static enum gf_wish_result request_send(struct gf_batch *batch, struct gf_wish w
     return result;
 }
 
-static void list_request_write(const struct gf_proposal *proposal, struct gf_buf *request)
-{
-    const struct gf_bytes words[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"), proposal->option,
-                                     gf_rope_flatten(proposal->list)};
-    struct gf_chain chain = {0};
-
-    gf_resp_put_request(&chain, words, GF_COUNT(words));
-    gf_buf_take_chain(request, &chain);
-}
-
 /* A list goes as a whole only if the leader cannot take its patch. */
 static enum gf_wish_result proposal_send(struct gf_batch *batch, const struct gf_proposal *proposal,
                                          uint64_t known_version)
@@ -87,7 +77,8 @@ static enum gf_wish_result proposal_send(struct gf_batch *batch, const struct gf
     if (result != GF_WISH_MISFIT)
         return result;
     if (proposal->list)
-        list_request_write(proposal, &whole);
+        gf_resp_add_request(&whole, GF_WORDS(GF_BYTES("CONFIG"), GF_BYTES("SET"), proposal->option,
+                                             gf_rope_flatten(proposal->list)));
     wish.kind = GF_WISH_SHARE;
     wish.request = gf_buf_bytes(proposal->list ? &whole : &proposal->request);
     result = request_send(batch, wish);

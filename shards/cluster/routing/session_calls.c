@@ -46,11 +46,9 @@ static void nodes_send(struct span *span, struct gf_bytes request, bool with_sel
 
 static void nodes_ask(struct span *span, bool with_self)
 {
-    struct gf_chain words = {0};
     struct gf_buf request = {0};
 
-    gf_resp_put_request(&words, span->call->words, span->call->words_count);
-    gf_buf_take_chain(&request, &words);
+    gf_resp_add_request(&request, span->call->words, span->call->words_count);
     nodes_send(span, gf_buf_bytes(&request), with_self);
     gf_buf_deinit(&request);
 }

@@ -197,3 +197,21 @@ void gf_resp_put_request(struct gf_chain *out, const struct gf_bytes *words, uin
     for (uint32_t i = 0; i < count; i++)
         gf_resp_put_word(out, words[i]);
 }
+
+void gf_resp_add_word(struct gf_buf *out, struct gf_bytes word)
+{
+    char room[GF_RESP_HEADER_SIZE_MAX];
+
+    gf_buf_add(out, gf_resp_format_header(room, '$', word.size));
+    gf_buf_add(out, word);
+    gf_buf_add(out, GF_BYTES("\r\n"));
+}
+
+void gf_resp_add_request(struct gf_buf *out, const struct gf_bytes *words, uint32_t count)
+{
+    char room[GF_RESP_HEADER_SIZE_MAX];
+
+    gf_buf_add(out, gf_resp_format_header(room, '*', count));
+    for (uint32_t i = 0; i < count; i++)
+        gf_resp_add_word(out, words[i]);
+}

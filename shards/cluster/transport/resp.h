@@ -73,6 +73,10 @@ void gf_resp_put_number(struct gf_chain *out, uint64_t number);
 void gf_resp_put_chain(struct gf_chain *out, struct gf_chain *word);
 void gf_resp_put_request(struct gf_chain *out, const struct gf_bytes *words, uint32_t count);
 
+/* The same for a buffer, like gf_buf_add. */
+void gf_resp_add_word(struct gf_buf *out, struct gf_bytes word);
+void gf_resp_add_request(struct gf_buf *out, const struct gf_bytes *words, uint32_t count);
+
 /* gf_resp_error_text - of a whole error reply: its line, without the sign. */
 static inline struct gf_bytes gf_resp_error_text(struct gf_bytes reply)
 {

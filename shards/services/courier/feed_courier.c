@@ -4,7 +4,7 @@
 #include "shards/services/courier/feed_courier.h"
 
 #include "core/alloc.h"
-#include "shards/base/placement/wire_format.h"
+#include "core/text.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/server.h"
 #include "shards/services/courier/pickup.h"
@@ -80,16 +80,11 @@ static struct gf_bytes bytes_of_token(const uint64_t *token)
 
 static void receipt_add_run(struct delivery *d)
 {
-    _Alignas(8) char inside[sizeof(struct gf_chunk) + 256];
-    struct gf_chain note;
-
     if (d->count == 0)
         return;
-    gf_chain_init_inside(&note, (struct gf_chunk *)(void *)inside, 256);
-    gf_resp_put_word(&note, d->key);
-    gf_resp_put_number(&note, d->first_id);
-    gf_resp_put_number(&note, d->count);
-    gf_buf_take_chain(&d->receipt, &note);
+    gf_resp_add_word(&d->receipt, d->key);
+    gf_resp_add_word(&d->receipt, GF_WORD_OF(d->first_id));
+    gf_resp_add_word(&d->receipt, GF_WORD_OF(d->count));
     d->count = 0;
 }
 

@@ -10,7 +10,6 @@
 #include "core/text.h"
 #include "modules/index/lookup.h"
 #include "modules/search/wire.h"
-#include "shards/base/placement/wire_format.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/services/outbound/self_client.h"
 #include "shards/services/search/commands.h"
@@ -31,7 +30,7 @@ struct drop {
     bool was_starved;     /* some part, in this sweep */
     uint32_t idle_sweeps; /* that have ended since the last deletion */
     struct gf_self_client client;
-    struct gf_chain commands; /* that are not submitted yet */
+    struct gf_buf commands; /* that are not submitted yet */
     uint32_t commands_count;
 };
 
@@ -108,7 +107,7 @@ static void client_open(struct drop *drop)
 
 static void command_add(struct drop *drop, const struct gf_bytes *words, uint32_t count)
 {
-    gf_resp_put_request(&drop->commands, words, count);
+    gf_resp_add_request(&drop->commands, words, count);
     drop->commands_count++;
 }
 
@@ -116,11 +115,9 @@ static void command_add(struct drop *drop, const struct gf_bytes *words, uint32_
 static bool commands_run(struct drop *drop)
 {
     struct gf_self_client *client = &drop->client;
-    struct gf_buf commands = {0};
 
     if (client->is_open) {
-        gf_buf_take_chain(&commands, &drop->commands);
-        gf_self_client_submit(client, &commands, drop->commands_count);
+        gf_self_client_submit(client, &drop->commands, drop->commands_count);
         drop->commands_count = 0;
     }
     while (gf_self_client_is_busy(client) && gf_runner_wait(&drop->origin->runner))
@@ -195,7 +192,7 @@ static void drop_destroy(struct gf_search_plan *plan)
 {
     struct drop *drop = gf_container(plan, struct drop, plan);
 
-    gf_chain_clear(&drop->commands);
+    gf_buf_deinit(&drop->commands);
     gf_self_client_hang_up(&drop->client);
     while (drop->client.is_open)
         (void)gf_runner_wait(&drop->origin->runner);

@@ -228,9 +228,7 @@ static void postponed_send(struct gf_resend *resend, struct gf_queued_key *key)
 {
     struct gf_buf name = {0};
 
-    gf_text_format(&name, "$%zu\r\n", key->node.key.size);
-    gf_buf_add(&name, key->node.key);
-    gf_buf_add_text(&name, "\r\n");
+    gf_resp_add_word(&name, key->node.key);
     gf_fetch_keys(&resend->fetch, key->node.db, gf_buf_bytes(&name));
     gf_buf_deinit(&name);
     gf_key_queue_remove(&resend->postponed, key);
