@@ -34,11 +34,11 @@ static enum gf_wish_result request_ask(struct gf_batch *batch, struct gf_wish *w
 
     gf_round_init(&round, batch);
     party = gf_round_add(&round, gf_cluster_map_find_life(map, map->leader_life));
-    gf_resp_put_request(gf_party_request(party),
-                        GF_WORDS(GF_BYTES("@wish"), GF_WORD_OF(wish->kind), wish->subject,
-                                 wish->request, GF_WORD_OF(wish->term), GF_WORD_OF(wish->version),
-                                 GF_WORD_OF(wish->known_version)));
-    (void)gf_round_await(&round, gf_directory_timeouts_ns(worker, 2));
+    gf_round_ask(&round,
+                 GF_WORDS(GF_BYTES("@wish"), GF_WORD_OF(wish->kind), wish->subject, wish->request,
+                          GF_WORD_OF(wish->term), GF_WORD_OF(wish->version),
+                          GF_WORD_OF(wish->known_version)),
+                 gf_directory_timeouts_ns(worker, 2));
     rest = gf_resp_body(gf_party_reply(party));
     result = gf_resp_number(gf_resp_next(&rest));
     if (rest.size > 0) {

@@ -196,6 +196,16 @@ bool gf_round_await(struct gf_round_of_nodes *round, uint64_t patience_ns)
     return !round->is_late;
 }
 
+void gf_round_ask(struct gf_round_of_nodes *round, const struct gf_bytes *words, uint32_t count,
+                  uint64_t patience_ns)
+{
+    for (uint32_t i = 0; i < round->count; i++) {
+        gf_resp_put_request(gf_party_request(round->parties[i]), words, count);
+        round->parties[i]->is_asked = true;
+    }
+    (void)gf_round_await(round, patience_ns);
+}
+
 static bool is_lost_in_map(const struct gf_party *party)
 {
     const struct gf_cluster_map *map = &party->round->hold->worker->directory->map;

@@ -63,6 +63,10 @@ struct gf_chain *gf_party_request(struct gf_party *party);
  * 0, those that have not answered are lost, and it returns false. */
 bool gf_round_await(struct gf_round_of_nodes *round, uint64_t patience_ns);
 
+/* gf_round_ask - sends each party the same request, marks it as asked, and does gf_round_await. */
+void gf_round_ask(struct gf_round_of_nodes *round, const struct gf_bytes *words, uint32_t count,
+                  uint64_t patience_ns);
+
 /* gf_round_probe - during the next wait, a party whose node hangs is lost within an election
  * timeout. Otherwise that takes as long as its relay lasts. */
 void gf_round_probe(struct gf_round_of_nodes *round);

@@ -189,28 +189,34 @@ static enum gf_message_id track_check(struct span *span)
     if (node == GF_NO_NODE)
         return GF_MSG_NONE;
     party = gf_round_add(&span->round, node);
-    gf_resp_put_request(gf_party_request(party), GF_WORDS(GF_BYTES("CLIENT"), GF_BYTES("LIST"),
-                                                          GF_BYTES("ID"), GF_WORD_OF(id)));
-    (void)gf_round_await(&span->round, gf_directory_timeouts_ns(worker, ANSWER_TIMEOUTS));
+    gf_round_ask(&span->round,
+                 GF_WORDS(GF_BYTES("CLIENT"), GF_BYTES("LIST"), GF_BYTES("ID"), GF_WORD_OF(id)),
+                 gf_directory_timeouts_ns(worker, ANSWER_TIMEOUTS));
     return gf_resp_number(gf_party_reply(party)) > (int64_t)strlen("txt:")
                ? GF_MSG_NONE
                : GF_MSG_TRACKING_NO_CLIENT;
 }
 
-/* Lines of text. */
-static void concatenate(struct span *span)
+/* Lines of text. has_titles: the other nodes' texts begin with that of a section of INFO. */
+static void texts_join(struct span *span, bool has_titles)
 {
     struct gf_chain text = {0};
 
-    others_ask(span);
     gf_chain_append(&text, gf_resp_body(span->own));
     for (uint32_t i = 0; i < span->round.count; i++) {
         struct gf_bytes reply = gf_party_reply(span->round.parties[i]);
+        struct gf_bytes lines = gf_resp_body(reply);
 
         if (gf_resp_is(reply, '$'))
-            gf_chain_append(&text, gf_resp_body(reply));
+            gf_chain_append(&text, has_titles ? gf_figures_line(lines) : lines);
     }
     gf_resp_put_chain(span->call->reply, &text);
+}
+
+static void concatenate(struct span *span)
+{
+    others_ask(span);
+    texts_join(span, false);
 }
 
 static void join_health(struct span *span)
@@ -221,21 +227,12 @@ static void join_health(struct span *span)
 
 static void join_figures(struct span *span)
 {
-    struct gf_chain text = {0};
-
     span->round.terms.flags = 0; /* in RESP2, INFO answers a bulk string */
     gf_round_add_all(&span->round, false);
     for (uint32_t i = 0; i < span->round.count; i++)
         gf_chain_append(gf_party_request(span->round.parties[i]), GF_FIGURES_REQUEST);
     (void)gf_round_await(&span->round, GF_FIGURES_PATIENCE_NS);
-    gf_chain_append(&text, gf_resp_body(span->own));
-    for (uint32_t i = 0; i < span->round.count; i++) {
-        struct gf_bytes reply = gf_party_reply(span->round.parties[i]);
-
-        if (gf_resp_is(reply, '$'))
-            gf_chain_append(&text, gf_figures_line(gf_resp_body(reply)));
-    }
-    gf_resp_put_chain(span->call->reply, &text);
+    texts_join(span, true);
 }
 
 static void track(struct span *span)
@@ -312,8 +309,7 @@ static void ask_leader(struct span *span)
     struct gf_bytes reply;
 
     span->batch->job->request->passed_ns = span->batch->hold.worker->core->now_ns;
-    gf_resp_put_request(gf_party_request(party), call->words, call->words_count);
-    (void)gf_round_await(&span->round, 0);
+    gf_round_ask(&span->round, call->words, call->words_count, 0);
     reply = gf_party_reply(party);
     if (reply.size > 0)
         gf_call_reply_with(call, reply);

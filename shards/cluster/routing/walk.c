@@ -56,15 +56,6 @@ static void newcomers_drop(struct gf_party *party, const struct gf_cluster_map *
     gf_buf_take_chain(&party->replies, &reply);
 }
 
-static void all_ask(struct gf_round_of_nodes *round, const struct gf_call *call)
-{
-    for (uint32_t i = 0; i < round->count; i++) {
-        gf_resp_put_request(gf_party_request(round->parties[i]), call->words, call->words_count);
-        round->parties[i]->is_asked = true;
-    }
-    (void)gf_round_await(round, 0);
-}
-
 /* A count may include such a partition. So it asks again: a node with a newer map bounces. */
 static enum gf_txn_verdict count_run(struct gf_batch *batch, const struct gf_call *call)
 {
@@ -76,10 +67,10 @@ static enum gf_txn_verdict count_run(struct gf_batch *batch, const struct gf_cal
     first.reply = &sum;
     gf_round_init(&round, batch);
     gf_round_add_all(&round, true);
-    all_ask(&round, call);
+    gf_round_ask(&round, call->words, call->words_count, 0);
     is_done = gf_calls_merge(&round, &first, NULL, 0);
     if (is_done)
-        all_ask(&round, call);
+        gf_round_ask(&round, call->words, call->words_count, 0);
     for (uint32_t i = 0; i < round.count && is_done; i++) {
         struct gf_bytes reply = gf_party_reply(round.parties[i]);
 
@@ -100,7 +91,7 @@ static enum gf_txn_verdict gather(struct gf_batch *batch, const struct gf_call *
         gf_cluster_map_copy(&map, &batch->hold.worker->directory->map);
     gf_round_init(&round, batch);
     gf_round_add_all(&round, true);
-    all_ask(&round, call);
+    gf_round_ask(&round, call->words, call->words_count, 0);
     for (uint32_t i = 0; i < round.count && map.partitions; i++)
         newcomers_drop(round.parties[i], &map);
     gf_cluster_map_deinit(&map);
@@ -163,8 +154,7 @@ static enum gf_txn_verdict stop_run(struct gf_batch *batch, struct scan *scan)
     (void)gf_walk_partition_of(worker, scan->words[1], &partition);
     gf_round_init(&round, batch);
     party = gf_round_add(&round, worker->directory->map.partitions[partition].owner);
-    gf_resp_put_request(gf_party_request(party), scan->words, scan->call->words_count);
-    (void)gf_round_await(&round, 0);
+    gf_round_ask(&round, scan->words, scan->call->words_count, 0);
     reply = gf_party_reply(party);
     is_done = reply.size > 0 && !gf_resp_is(reply, GF_RESP_BOUNCE);
     if (is_done)

@@ -113,8 +113,7 @@ static enum gf_txn_verdict node_watch(struct gf_batch *batch, struct gf_conn *co
     party = gf_round_add(&round, set->circuit ? GF_NO_NODE : node);
     if (set->circuit)
         gf_party_adopt(party, set->circuit);
-    gf_resp_put_request(gf_party_request(party), call->words, call->words_count);
-    (void)gf_round_await(&round, 0);
+    gf_round_ask(&round, call->words, call->words_count, 0);
     reply = gf_party_reply(party);
     if (gf_resp_is(reply, '-'))
         verdict = GF_TXN_DOWN;
