@@ -6,8 +6,7 @@
  */
 #include "shards/cluster/one_leader/sentinel_events.h"
 
-#include <stdio.h>
-
+#include "core/text.h"
 #include "shards/execution/clients/cluster.h"
 #include "shards/execution/pubsub/publish.h"
 #include "shards/execution/pubsub/pubsub.h"
@@ -35,11 +34,8 @@ struct event {
 
 static void add_address(struct event *event, uint32_t seat, char separator, uint16_t port)
 {
-    char address[GF_NODE_NAME_MAX + sizeof("  65535")];
-
-    snprintf(address, sizeof(address), " %s%c%u",
-             gf_cluster_seat_host(event->worker, seat).endpoint, separator, port);
-    gf_buf_add_text(&event->text, address);
+    gf_text_format(&event->text, " %s%c%u", gf_cluster_seat_host(event->worker, seat).endpoint,
+                   separator, port);
 }
 
 static void add_master(struct event *event, const char *prefix, uint32_t seat)
@@ -58,8 +54,7 @@ static void add_instance(struct event *event, const char *type, uint32_t seat, u
 
 static void publish(struct event *event, enum gf_subscription_kind kind, const char *channel)
 {
-    gf_publish_here(event->worker, (int)kind, gf_bytes_of(channel),
-                    (struct gf_bytes){.data = event->text.data, .size = event->text.size});
+    gf_publish_here(event->worker, (int)kind, gf_bytes_of(channel), gf_buf_bytes(&event->text));
     gf_buf_deinit(&event->text);
 }
 

@@ -5,10 +5,11 @@
 #include <stdio.h>
 
 #include "core/hash.h"
+#include "core/text.h"
 #include "modules/registry.h"
 
 #define LABEL "modules"
-#define WRITES_LABEL "\nwrites"
+#define WRITES_LABEL "writes"
 #define WRITE_HASHES 1000000u /* a card has no room for more digits */
 
 _Static_assert(GF_PLUGINS_MAX <= 32, "a set of modules is 32 bits");
@@ -78,69 +79,55 @@ struct gf_module_list gf_module_list_of(const struct gf_plugin_set *plugins)
     return list;
 }
 
-/* `at` is at a space, or at the end of the line. There, the word is empty. */
-static struct gf_bytes take_word(const char **at)
+/* false: no whole line is left. */
+static bool line_take(struct gf_bytes *lines, struct gf_bytes *line)
 {
-    struct gf_bytes word = {.data = *at + (**at == ' ')};
+    size_t size = lines->size;
 
-    while (word.data[word.size] != ' ' && word.data[word.size] != '\n')
-        word.size++;
-    *at = word.data + word.size;
-    return word;
+    *line = gf_text_cut(lines, '\n');
+    return line->size < size;
 }
 
-/* `at` is at the end of the line before. Returns false: no such line follows. */
-static bool writes_parse(const char *at, const char *lines_end, struct gf_module_list *list)
+static bool label_take(struct gf_bytes *line, const char *label)
 {
-    size_t label_size = strlen(WRITES_LABEL);
-    const char *end = memchr(at + 1, '\n', (size_t)(lines_end - at - 1));
+    return gf_bytes_equal(gf_text_cut(line, ' '), gf_bytes_of(label));
+}
 
-    if (!end || (size_t)(end - at) < label_size || memcmp(at, WRITES_LABEL, label_size) != 0)
+static bool writes_parse(struct gf_bytes line, struct gf_module_list *list)
+{
+    if (!label_take(&line, WRITES_LABEL))
         return false;
-    for (at += label_size; *at == ' ' && list->writes_count < GF_PLUGIN_WRITES_MAX;) {
+    while (line.size > 0 && list->writes_count < GF_PLUGIN_WRITES_MAX) {
         uint64_t hash;
 
-        if (!gf_bytes_parse_u64(take_word(&at), &hash) || hash >= WRITE_HASHES)
+        if (!gf_bytes_parse_u64(gf_text_cut(&line, ' '), &hash) || hash >= WRITE_HASHES)
             return false;
         list->writes[list->writes_count++] = (uint32_t)hash;
     }
-    return at == end;
-}
-
-/* Returns what follows the label at the start of a line; or NULL. */
-static const char *label_find(struct gf_bytes lines)
-{
-    const char *at;
-
-    if (lines.size < strlen(LABEL))
-        return NULL;
-    if (memcmp(lines.data, LABEL, strlen(LABEL)) == 0)
-        return lines.data + strlen(LABEL);
-    at = memmem(lines.data, lines.size, "\n" LABEL, strlen("\n" LABEL));
-    return at ? at + strlen("\n" LABEL) : NULL;
+    return line.size == 0;
 }
 
 struct gf_module_list gf_module_list_parse(struct gf_bytes lines)
 {
-    const char *at = label_find(lines);
     struct gf_module_list list = {0};
-    const char *end;
+    struct gf_bytes line;
 
-    if (!at)
-        return list;
-    end = memchr(at, '\n', (size_t)(lines.data + lines.size - at));
-    while (end && *at == ' ' && list.count < GF_PLUGINS_MAX) {
+    do {
+        if (!line_take(&lines, &line))
+            return list;
+    } while (!label_take(&line, LABEL));
+    while (line.size > 0 && list.count < GF_PLUGINS_MAX) {
         struct gf_listed_module *listed = &list.modules[list.count++];
         uint64_t identity, commands;
 
-        name_set(listed, take_word(&at));
-        if (!gf_bytes_parse_u64(take_word(&at), &identity) ||
-            !gf_bytes_parse_u64(take_word(&at), &commands))
+        name_set(listed, gf_text_cut(&line, ' '));
+        if (!gf_bytes_parse_u64(gf_text_cut(&line, ' '), &identity) ||
+            !gf_bytes_parse_u64(gf_text_cut(&line, ' '), &commands))
             return (struct gf_module_list){0};
         listed->identity = (uint32_t)identity;
         listed->commands = (uint32_t)commands;
     }
-    list.is_known = at == end && writes_parse(at, lines.data + lines.size, &list);
+    list.is_known = line.size == 0 && line_take(&lines, &line) && writes_parse(line, &list);
     return list;
 }
 
@@ -152,7 +139,7 @@ struct gf_bytes gf_module_list_format(const struct gf_module_list *list,
     for (const struct gf_listed_module *at = list->modules; at < list->modules + list->count; at++)
         size += (size_t)snprintf(text + size, GF_MODULE_LIST_TEXT_MAX - size,
                                  " %s %" PRIu32 " %" PRIu32, at->name, at->identity, at->commands);
-    size += (size_t)snprintf(text + size, GF_MODULE_LIST_TEXT_MAX - size, WRITES_LABEL);
+    size += (size_t)snprintf(text + size, GF_MODULE_LIST_TEXT_MAX - size, "\n" WRITES_LABEL);
     for (uint32_t i = 0; i < list->writes_count; i++)
         size += (size_t)snprintf(text + size, GF_MODULE_LIST_TEXT_MAX - size, " %" PRIu32,
                                  list->writes[i]);
