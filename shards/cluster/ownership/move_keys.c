@@ -3,12 +3,10 @@
 
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/pieces.h"
-#include "modules/keyspace/stub.h"
 #include "shards/cluster/ownership/move_notes.h"
 #include "shards/cluster/ownership/move_records.h"
 #include "shards/cluster/ownership/parcel.h"
 #include "shards/server.h"
-#include "shards/storage/log/draft.h"
 #include "shards/worker.h"
 
 #define SLICE_SIZE (32u << 10) /* bytes of parcels, and one more; about 0.2 ms of small keys */
@@ -46,19 +44,6 @@ static struct gf_chain *parcel_begin(struct gf_chain *out)
 {
     gf_save_u64(&(struct gf_saver){.chain = out}, GF_MOVE_PARCEL);
     return out;
-}
-
-/* Only a value outside its object can have a tap. */
-static bool is_large(const struct gf_move_keys *keys, const struct gf_parcel_place *place,
-                     const struct gf_object *object)
-{
-    struct gf_value value;
-
-    if (!object || gf_object_is_stub(object) ||
-        !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)))
-        return false;
-    value = gf_value_of(object);
-    return gf_draft_is_large(keys->worker, &value, gf_parcel_memory(place, object));
 }
 
 static bool is_locked(const struct gf_move_keys *keys, uint64_t hash)
@@ -150,7 +135,7 @@ static bool key_visit(void *context, struct gf_object *object)
     uint64_t hash = gf_keyspace_hash(visit->keys->worker->server->hash_seed, place.key);
 
     visit->keys->walked_count++;
-    if (is_locked(visit->keys, hash) || is_large(visit->keys, &place, object))
+    if (is_locked(visit->keys, hash) || gf_parcel_is_large(visit->keys->worker, &place, object))
         gf_move_notes_add(notes, notes->origin, hash, place.key);
     else
         gf_parcel_save(parcel_begin(visit->out), &place, object);
@@ -199,7 +184,7 @@ static void small_send(struct gf_move_keys *keys, struct gf_chain *out)
     }
     notes->small_count--;
     object = object_find(place);
-    if (is_large(keys, &place, object)) {
+    if (gf_parcel_is_large(keys->worker, &place, object)) {
         gf_list_push_front(&notes->large, &note->link);
         return;
     }
@@ -259,7 +244,7 @@ static bool large_send(struct gf_move_keys *keys, struct gf_chain *out)
     struct gf_chain bytes = {0};
     struct gf_piece piece;
 
-    if (!goes_on && !is_large(keys, &place, object)) {
+    if (!goes_on && !gf_parcel_is_large(keys->worker, &place, object)) {
         gf_parcel_save(parcel_begin(out), &place, object);
         gf_move_notes_free(notes_of(keys), large_end(keys));
         return false;

@@ -7,6 +7,7 @@
 #include "modules/keyspace/uses.h"
 #include "modules/registry.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/storage/log/draft.h"
 
 #define VALUE_INSIDE 512 /* bytes of a value that need no allocation */
 
@@ -36,6 +37,19 @@ size_t gf_parcel_memory(const struct gf_parcel_place *place, const struct gf_obj
     if (gf_object_is_stub(object))
         return gf_object_memory(object) + gf_object_cold_size(object);
     return gf_type_memory(type, object, gf_type_samples(type, gf_value_of(object).pointer), NULL);
+}
+
+/* Only a value outside its object can have a tap. */
+bool gf_parcel_is_large(const struct gf_worker *worker, const struct gf_parcel_place *place,
+                        const struct gf_object *object)
+{
+    struct gf_value value;
+
+    if (!object || gf_object_is_stub(object) ||
+        !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)))
+        return false;
+    value = gf_value_of(object);
+    return gf_draft_is_large(worker, &value, gf_parcel_memory(place, object));
 }
 
 static void head_save(struct gf_saver *saver, enum gf_parcel_kind kind,

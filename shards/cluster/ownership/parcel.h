@@ -13,6 +13,7 @@ struct gf_pace;
 struct gf_piece;
 struct gf_piece_draft;
 struct gf_registry;
+struct gf_worker;
 
 enum gf_parcel_kind {
     GF_PARCEL_MISSING, /* the key does not exist */
@@ -45,6 +46,10 @@ const struct gf_object *gf_parcel_find(const struct gf_parcel_place *place);
 
 /* gf_parcel_memory - about how many bytes the object takes, with its value on disk. */
 size_t gf_parcel_memory(const struct gf_parcel_place *place, const struct gf_object *object);
+
+/* gf_parcel_is_large - the value is better sent in pieces. `object` may be NULL. */
+bool gf_parcel_is_large(const struct gf_worker *worker, const struct gf_parcel_place *place,
+                        const struct gf_object *object);
 
 /* gf_parcel_save - appends a WHOLE parcel; or a MISSING one, if `object` is NULL. */
 void gf_parcel_save(struct gf_chain *out, const struct gf_parcel_place *place,

@@ -20,7 +20,6 @@
 #include "shards/storage/hints/capture.h"
 #include "shards/storage/hints/departure.h"
 #include "shards/storage/hints/hints.h"
-#include "shards/storage/log/draft.h"
 #include "shards/worker.h"
 
 #define CALL_HEAD 3u /* words in front of the command */
@@ -157,13 +156,7 @@ static void late_key_treat(const struct step *step, struct gf_bytes key, bool wr
 static bool goes_in_pieces(const struct step *step, const struct gf_parcel_place *place,
                            const struct gf_object *object)
 {
-    struct gf_value value;
-
-    if (!object || !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)) ||
-        gf_object_is_stub(object) || gf_tap_of(place->keyspace, object))
-        return false;
-    value = gf_value_of(object);
-    return gf_draft_is_large(step->worker, &value, gf_parcel_memory(place, object));
+    return gf_parcel_is_large(step->worker, place, object) && !gf_tap_of(place->keyspace, object);
 }
 
 static bool get_step(const struct step *step)
