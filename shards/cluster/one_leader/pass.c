@@ -1,28 +1,16 @@
 /* What is sent upstream for one request. See pass.h and tunnel_request.h. */
 #include "shards/cluster/one_leader/pass.h"
 
+#include "core/text.h"
 #include "modules/trait.h"
 #include "shards/cluster/one_leader/upstream.h"
+#include "shards/cluster/transport/resp.h"
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/session_record.h"
 #include "shards/execution/dispatch/admission.h"
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/execution/transactions/transaction.h"
 #include "shards/worker.h"
-
-static void send_word(struct gf_conn *conn, const char *name)
-{
-    struct gf_bytes word = gf_bytes_of(name);
-
-    gf_upstream_send(conn->upstream, &word, 1);
-}
-
-static void send_pair(struct gf_conn *conn, const char *name, struct gf_bytes value)
-{
-    struct gf_bytes words[] = {gf_bytes_of(name), value};
-
-    gf_upstream_send(conn->upstream, words, GF_COUNT(words));
-}
 
 static void send_session(struct gf_conn *conn)
 {
@@ -37,7 +25,7 @@ static void send_session(struct gf_conn *conn)
     session.tunnel.hops++;
     session.tunnel.is_local = gf_auth_is_local(conn);
     gf_session_record_write(&session, &record);
-    send_pair(conn, "@session", (struct gf_bytes){.data = record.data, .size = record.size});
+    gf_upstream_send(conn->upstream, GF_WORDS(GF_BYTES("@session"), gf_buf_bytes(&record)));
     gf_buf_deinit(&record);
     conn->upstream->has_session = true;
 }
@@ -47,7 +35,8 @@ static void want_replies(struct gf_conn *conn, bool wanted)
     enum gf_reply_mode mode = wanted ? GF_REPLY_ON : GF_REPLY_OFF;
 
     if (conn->upstream->reply_mode != mode)
-        send_pair(conn, "@reply", gf_bytes_of(wanted ? "ON" : "OFF"));
+        gf_upstream_send(conn->upstream,
+                         GF_WORDS(GF_BYTES("@reply"), gf_bytes_of(wanted ? "ON" : "OFF")));
     conn->upstream->reply_mode = mode;
 }
 
@@ -57,7 +46,7 @@ static void move_subscriptions(struct gf_conn *conn)
     const struct gf_subscription *first;
 
     while ((first = gf_pubsub_first(conn, GF_SUBSCRIPTION_CHANNEL))) {
-        send_pair(conn, "@subscribe", first->channel->name);
+        gf_upstream_send(conn->upstream, GF_WORDS(GF_BYTES("@subscribe"), first->channel->name));
         (void)gf_pubsub_unsubscribe(conn, GF_SUBSCRIPTION_CHANNEL, first->channel->name);
     }
 }
@@ -68,7 +57,7 @@ static void move_transaction(struct gf_conn *conn)
     const struct gf_transaction *transaction = conn->transaction;
 
     want_replies(conn, false);
-    send_word(conn, "MULTI");
+    gf_upstream_send(conn->upstream, &GF_BYTES("MULTI"), 1);
     for (uint32_t i = 0; i < transaction->commands_count; i++)
         gf_upstream_send(conn->upstream, transaction->commands[i].words,
                          transaction->commands[i].words_count);
@@ -91,7 +80,7 @@ void gf_pass_on(const struct gf_admission *a)
     want_replies(conn, !conn->reply.discard);
     gf_upstream_send(conn->upstream, a->words, a->words_count);
     if (may_change_session) {
-        send_word(conn, "@report");
+        gf_upstream_send(conn->upstream, &GF_BYTES("@report"), 1);
         gf_conn_drain(conn);
     }
 }
@@ -108,8 +97,8 @@ bool gf_pass_cleanup(const struct gf_admission *a)
         name = "UNWATCH";
     else
         return false;
-    send_pair(conn, "@reply", GF_BYTES("SKIP"));
-    send_word(conn, name);
+    gf_upstream_send(conn->upstream, GF_WORDS(GF_BYTES("@reply"), GF_BYTES("SKIP")));
+    gf_upstream_send(conn->upstream, GF_WORDS(gf_bytes_of(name)));
     conn->upstream->reply_mode = GF_REPLY_ON;
     return true;
 }

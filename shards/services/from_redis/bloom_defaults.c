@@ -51,12 +51,6 @@ static bool is_given(enum option option, const struct gf_bytes *words, uint32_t 
     return option != EXPANSION && gf_bytes_is(words[0], "BF.RESERVE");
 }
 
-static void words_send(struct gf_sink *sink, const struct gf_bytes *words, uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++)
-        gf_sink_word(sink, words[i]);
-}
-
 bool gf_bloom_defaults_send(struct gf_bloom_defaults *defaults, struct gf_sink *sink,
                             const struct gf_bytes *words, uint32_t count)
 {
@@ -83,9 +77,9 @@ bool gf_bloom_defaults_send(struct gf_bloom_defaults *defaults, struct gf_sink *
         added[added_count++] = GF_BYTES("ITEMS");
     gf_sink_header(sink, '*', count + added_count);
     gf_sink_word(sink, is_add ? GF_BYTES("BF.INSERT") : words[0]);
-    words_send(sink, words + 1, end - 1);
-    words_send(sink, added, added_count);
-    words_send(sink, words + end, count - end);
+    gf_sink_words(sink, words + 1, end - 1);
+    gf_sink_words(sink, added, added_count);
+    gf_sink_words(sink, words + end, count - end);
     sink->end(sink, words[0], words[1]);
     return true;
 }

@@ -17,11 +17,16 @@ void gf_sink_word(struct gf_sink *sink, struct gf_bytes word)
     sink->add(sink, GF_BYTES("\r\n"));
 }
 
+void gf_sink_words(struct gf_sink *sink, const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        gf_sink_word(sink, words[i]);
+}
+
 void gf_sink_command(struct gf_sink *sink, const struct gf_bytes *words, uint32_t count)
 {
     gf_sink_header(sink, '*', count);
-    for (uint32_t i = 0; i < count; i++)
-        gf_sink_word(sink, words[i]);
+    gf_sink_words(sink, words, count);
     sink->end(sink, words[0], count > 1 ? words[1] : GF_BYTES(""));
 }
 

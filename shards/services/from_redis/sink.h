@@ -14,6 +14,7 @@ struct gf_sink {
 /* gf_sink_header - of an array ('*') or a word ('$'). */
 void gf_sink_header(struct gf_sink *sink, char type, uint64_t number);
 void gf_sink_word(struct gf_sink *sink, struct gf_bytes word);
+void gf_sink_words(struct gf_sink *sink, const struct gf_bytes *words, uint32_t count);
 
 /* Whole commands. */
 void gf_sink_command(struct gf_sink *sink, const struct gf_bytes *words, uint32_t count);

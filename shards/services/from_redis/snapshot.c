@@ -138,9 +138,7 @@ static void value_restore(struct reading *r)
     uint64_t crc = 0;
 
     gf_sink_header(r->sink, '*', 4);
-    gf_sink_word(r->sink, GF_BYTES("RESTORE"));
-    gf_sink_word(r->sink, r->reader.key);
-    gf_sink_word(r->sink, GF_BYTES("0"));
+    gf_sink_words(r->sink, GF_WORDS(GF_BYTES("RESTORE"), r->reader.key, GF_BYTES("0")));
     gf_sink_header(r->sink, '$', 1 + r->value.size + FOOTER_SIZE);
     for (size_t i = 0; i < GF_COUNT(parts); i++) {
         crc = gf_rdb_crc64(crc, parts[i], r->snapshot->pace);

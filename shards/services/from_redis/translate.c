@@ -249,10 +249,8 @@ static void request_send(struct request *r)
     if (r->count == 0)
         return;
     gf_sink_header(sink, '*', r->count + r->extra_count);
-    for (uint32_t i = 0; i < r->count; i++)
-        gf_sink_word(sink, r->words[i]);
-    for (uint32_t i = 0; i < r->extra_count; i++)
-        gf_sink_word(sink, r->extra[i]);
+    gf_sink_words(sink, r->words, r->count);
+    gf_sink_words(sink, r->extra, r->extra_count);
     sink->end(sink, name, r->count > 1 ? r->words[1] : GF_BYTES(""));
 }
 
