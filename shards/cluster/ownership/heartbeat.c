@@ -23,6 +23,7 @@
 #include "shards/cluster/peers/recall.h"
 #include "shards/cluster/peers/seats.h"
 #include "shards/cluster/peers/twins.h"
+#include "shards/cluster/peers/version.h"
 #include "shards/cluster/transport/circuit.h"
 #include "shards/cluster/transport/relay.h"
 #include "shards/cluster/transport/resp.h"
@@ -87,7 +88,7 @@ static void map_take(struct gf_heartbeat *heartbeat, struct gf_bytes bytes)
         gf_identity_keep_drained(worker->server, worker->core->driver, map.nodes[self].is_drained);
     if (map.version > heartbeat->map_version)
         heartbeat->map_version = map.version;
-    gf_peers_raise_version(worker, map.cluster_version);
+    gf_version_raise(worker->peers, map.cluster_version);
     gf_seats_follow_map(worker->peers, &map.voters);
     gf_map_group_follow(worker);
     gf_ownership_follow(heartbeat->worker, &map);
@@ -489,7 +490,7 @@ static void tick_fired(struct gf_timer *timer)
     gf_reach_tick(worker);
     gf_lines_tick(worker);
     /* The disk may have refused it. */
-    gf_peers_raise_version(worker, worker->directory->map.cluster_version);
+    gf_version_raise(worker->peers, worker->directory->map.cluster_version);
     atomic_store(&worker->server->is_needed, is_needed(heartbeat));
     atomic_store(&worker->server->is_needed_by_map, gf_map_group_needs_self(worker));
     if (++heartbeat->unanswered_ticks > ANSWER_TICKS && heartbeat->next_seat == GF_NO_SEAT) {
@@ -525,9 +526,4 @@ void gf_heartbeat_leave(struct gf_worker *worker)
     heartbeat->has_left = true;
     gf_timer_stop(worker->core, &heartbeat->tick);
     voter_drop(heartbeat);
-}
-
-void gf_heartbeat_stop(struct gf_worker *worker)
-{
-    gf_free(GF_MEMORY_OTHER, worker->nodes->heartbeat);
 }

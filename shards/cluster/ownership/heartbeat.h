@@ -16,7 +16,6 @@ struct gf_worker;
 /* All on core 0. */
 void gf_heartbeat_start(struct gf_worker *worker);
 void gf_heartbeat_leave(struct gf_worker *worker);
-void gf_heartbeat_stop(struct gf_worker *worker);
 
 /* gf_heartbeat_look - something that a beat tells may have changed. */
 void gf_heartbeat_look(struct gf_worker *worker);

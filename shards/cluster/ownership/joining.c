@@ -281,8 +281,3 @@ void gf_joining_leave(struct gf_worker *worker)
     gf_peer_call_cancel(joining->call);
     joining->call = NULL;
 }
-
-void gf_joining_stop(struct gf_worker *worker)
-{
-    gf_free(GF_MEMORY_OTHER, worker->nodes->joining);
-}

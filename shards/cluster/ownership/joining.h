@@ -25,7 +25,6 @@ struct gf_worker;
 /* All on core 0. */
 void gf_joining_start(struct gf_worker *worker);
 void gf_joining_leave(struct gf_worker *worker);
-void gf_joining_stop(struct gf_worker *worker);
 
 /* Of the node in that seat, or of that founder; empty if its name has none yet. */
 const char *gf_joining_address(struct gf_worker *worker, uint32_t seat);

@@ -73,8 +73,3 @@ void gf_metering_start(struct gf_worker *worker)
     metering->busy_ns = worker->core->busy_ns;
     worker->nodes->metering = metering;
 }
-
-void gf_metering_stop(struct gf_worker *worker)
-{
-    gf_free(GF_MEMORY_OTHER, worker->nodes->metering);
-}

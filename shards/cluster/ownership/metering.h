@@ -9,7 +9,6 @@ struct gf_worker;
 #define GF_WORK_ALL 1000u /* the work of a core that never waits */
 
 void gf_metering_start(struct gf_worker *worker);
-void gf_metering_stop(struct gf_worker *worker);
 
 /* gf_metering_look - the directory has been renewed.
  *

@@ -110,21 +110,20 @@ void gf_nodes_stop(struct gf_worker *worker)
     gf_relays_stop(worker);
     gf_peers_stop(worker);
     if (nodes->heartbeat) {
-        gf_heartbeat_stop(worker);
         gf_adoption_stop(worker);
         gf_ownership_stop(worker);
     }
-    if (nodes->joining)
-        gf_joining_stop(worker);
     if (nodes->group)
         gf_map_group_stop(worker);
     if (nodes->copies)
         gf_copies_stop(worker);
     gf_move_out_stop(worker);
-    gf_weighing_stop(worker);
-    gf_metering_stop(worker);
     gf_move_in_stop(worker);
     gf_directory_destroy(worker->directory);
+    gf_free(GF_MEMORY_OTHER, nodes->heartbeat);
+    gf_free(GF_MEMORY_OTHER, nodes->joining);
+    gf_free(GF_MEMORY_OTHER, nodes->weighing);
+    gf_free(GF_MEMORY_OTHER, nodes->metering);
     gf_free(GF_MEMORY_OTHER, nodes->previews);
     gf_free(GF_MEMORY_OTHER, nodes);
     worker->directory = NULL;

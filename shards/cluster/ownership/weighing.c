@@ -312,8 +312,3 @@ void gf_weighing_leave(struct gf_worker *worker)
 {
     gf_timer_stop(worker->core, &worker->nodes->weighing->timer);
 }
-
-void gf_weighing_stop(struct gf_worker *worker)
-{
-    gf_free(GF_MEMORY_OTHER, worker->nodes->weighing);
-}

@@ -28,7 +28,6 @@ bool gf_weighing_counts_only_spared(const struct gf_worker *worker);
 
 void gf_weighing_start(struct gf_worker *worker);
 void gf_weighing_leave(struct gf_worker *worker);
-void gf_weighing_stop(struct gf_worker *worker);
 
 /* gf_weighing_size - the bytes of a partition of this core, by the last pass. On a core with little
  * data it weighs them now. */

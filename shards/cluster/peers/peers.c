@@ -13,7 +13,6 @@
 #include "shards/cluster/peers/links.h"
 #include "shards/cluster/peers/seats.h"
 #include "shards/cluster/peers/twins.h"
-#include "shards/cluster/peers/version.h"
 #include "shards/server.h"
 
 #define TICK_MAX_NS 50000000u
@@ -176,11 +175,6 @@ bool gf_peers_life_is_busy(const struct gf_worker *worker, uint64_t life)
         return false;
     node = gf_cluster_map_find_any_life(&worker->directory->map, life);
     return node != GF_NO_NODE && gf_beacon_hears_busy(beacon, node);
-}
-
-void gf_peers_raise_version(struct gf_worker *worker, uint8_t version)
-{
-    gf_version_raise(worker->peers, version);
 }
 
 void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status)

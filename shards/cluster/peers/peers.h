@@ -41,9 +41,6 @@ bool gf_peers_life_is_busy(const struct gf_worker *worker, uint64_t life);
 /* ---- on core 0
  * --------------------------------------------------------------------------------- */
 
-/* gf_peers_raise_version - as gf_version_raise. */
-void gf_peers_raise_version(struct gf_worker *worker, uint8_t version);
-
 /* gf_peers_tell - this node's status. New flags or a new first_leader are sent at once. */
 void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status);
 

@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/cluster/peers/identity.h"
 #include "shards/cluster/routing/locks.h"
 #include "shards/cluster/routing/logged.h"
 #include "shards/cluster/routing/state.h"
@@ -335,7 +336,7 @@ struct tally {
 /* here: the participants of this node; elsewhere: those of the others. */
 static struct tally participants_commit(struct gf_coordinator *c, bool here, bool elsewhere)
 {
-    uint64_t own_life = gf_node_locks_own_life(c);
+    uint64_t own_life = c->batch->hold.worker->server->identity->life;
     struct tally tally = {0};
 
     for (uint32_t i = 0; i < c->round.count; i++) {

@@ -4,7 +4,6 @@
 #include "core/alloc.h"
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/wire_format.h"
-#include "shards/cluster/peers/identity.h"
 #include "shards/cluster/routing/steps.h"
 #include "shards/cluster/routing/time.h"
 #include "shards/cluster/transport/relay.h"
@@ -19,11 +18,6 @@
 #define BOUNCED_NS 1000000u    /* between two attempts at a partition that moves */
 
 enum answer { GRANTED, REFUSED, BOUNCED, FAILED };
-
-uint64_t gf_node_locks_own_life(const struct gf_coordinator *c)
-{
-    return c->batch->hold.worker->server->identity->life;
-}
 
 static struct gf_party *party_find(const struct gf_coordinator *c, uint64_t life)
 {

@@ -26,6 +26,3 @@ enum gf_txn_verdict gf_node_locks_want_token(struct gf_batch *batch);
 
 /* gf_node_locks_is_own - the job's own hold has this key, or may take it. */
 bool gf_node_locks_is_own(struct gf_batch *batch, struct gf_hold_key key);
-
-/* gf_node_locks_own_life - of this node. */
-uint64_t gf_node_locks_own_life(const struct gf_coordinator *c);
