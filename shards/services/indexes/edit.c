@@ -53,13 +53,19 @@ bool gf_indexes_edit_permit(struct gf_indexes_edit *edit, struct gf_bytes name)
     return !instance || schema_permit(edit, instance->schema, GF_GRANT_WRITE);
 }
 
-bool gf_indexes_edit_permit_reading(struct gf_indexes_edit *edit)
+/* That of words[0]; NULL after an error. */
+static const struct gf_schema *schema_find(struct gf_indexes_edit *edit, enum gf_grant need)
 {
     const struct gf_instance *instance = gf_indexes_find(edit->worker, edit->words[0]);
 
     if (!instance)
         gf_indexes_edit_fail(edit, GF_INDEX_UNKNOWN);
-    return instance && schema_permit(edit, instance->schema, GF_GRANT_READ);
+    return instance && schema_permit(edit, instance->schema, need) ? instance->schema : NULL;
+}
+
+bool gf_indexes_edit_permit_reading(struct gf_indexes_edit *edit)
+{
+    return schema_find(edit, GF_GRANT_READ) != NULL;
 }
 
 /* ---- lines ----------------------------------------------------------------------------------- */
@@ -137,16 +143,6 @@ static void schema_put(struct gf_indexes_edit *edit, const struct gf_schema *sch
     gf_schema_release(schema);
 }
 
-static const struct gf_schema *schema_find(struct gf_indexes_edit *edit)
-{
-    const struct gf_instance *instance = gf_indexes_find(edit->worker, edit->words[0]);
-
-    if (!instance)
-        gf_indexes_edit_fail(edit, GF_INDEX_UNKNOWN);
-    return instance && schema_permit(edit, instance->schema, GF_GRANT_WRITE) ? instance->schema
-                                                                             : NULL;
-}
-
 void gf_indexes_edit_create(struct gf_indexes_edit *edit)
 {
     if (gf_indexes_find(edit->worker, edit->words[0]))
@@ -157,7 +153,7 @@ void gf_indexes_edit_create(struct gf_indexes_edit *edit)
 
 void gf_indexes_edit_alter(struct gf_indexes_edit *edit)
 {
-    const struct gf_schema *old = schema_find(edit);
+    const struct gf_schema *old = schema_find(edit, GF_GRANT_WRITE);
 
     if (old)
         schema_put(edit, gf_schema_alter(old, edit->words + 1, edit->words_count - 1, edit->error));
@@ -165,7 +161,7 @@ void gf_indexes_edit_alter(struct gf_indexes_edit *edit)
 
 void gf_indexes_edit_drop(struct gf_indexes_edit *edit)
 {
-    const struct gf_schema *schema = schema_find(edit);
+    const struct gf_schema *schema = schema_find(edit, GF_GRANT_WRITE);
 
     if (schema)
         setting_remove(edit, schema->name);
@@ -241,7 +237,7 @@ void gf_indexes_edit_add_synonyms(struct gf_indexes_edit *edit, struct gf_pace *
 {
     struct gf_synonyms_update update = {.words = edit->words + 1, .count = edit->words_count - 1};
     struct gf_synonyms_line line = {.pace = pace};
-    const struct gf_schema *schema = schema_find(edit);
+    const struct gf_schema *schema = schema_find(edit, GF_GRANT_WRITE);
 
     if (!schema)
         return;

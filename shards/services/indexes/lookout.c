@@ -196,7 +196,7 @@ static void key_offer(const struct stretch *stretch, struct gf_marks *marks, str
         gf_cursor_of(gf_keyspace_hash(lookout->worker->server->hash_seed, key)) < marks->cursor)
         return;
     if (marks == stretch->driver || gf_dict_count(gf_marks_scanned(marks)) < PENDING_MAX)
-        gf_marks_add_scanned(marks, key);
+        gf_marks_add(marks, gf_marks_scanned(marks), key);
     else
         marks->walk++;
 }

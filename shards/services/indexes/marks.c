@@ -64,29 +64,14 @@ static bool key_add(struct gf_dict *keys, struct gf_bytes key)
            gf_dict_put(keys, key, NULL, NULL) != GF_DICT_NO_MEMORY;
 }
 
-void gf_marks_add_pending(struct gf_marks *marks, struct gf_bytes key)
+void gf_marks_add(struct gf_marks *marks, struct gf_dict *keys, struct gf_bytes key)
 {
-    marks->is_void |= !key_add(&marks->pending, key);
-}
-
-void gf_marks_add_deferred(struct gf_marks *marks, struct gf_bytes key)
-{
-    marks->is_void |= !key_add(&marks->deferred, key);
-}
-
-void gf_marks_add_postponed(struct gf_marks *marks, struct gf_bytes key)
-{
-    marks->is_void |= !key_add(&marks->postponed, key);
+    marks->is_void |= !key_add(keys, key);
 }
 
 struct gf_dict *gf_marks_scanned(struct gf_marks *marks)
 {
     return marks->is_backfilling ? &marks->backfill : &marks->pending;
-}
-
-void gf_marks_add_scanned(struct gf_marks *marks, struct gf_bytes key)
-{
-    marks->is_void |= !key_add(gf_marks_scanned(marks), key);
 }
 
 static bool bulk_join(struct gf_marks *marks)

@@ -47,11 +47,9 @@ struct gf_marks *gf_marks_of(const struct gf_instance *instance, uint16_t partit
 /* gf_marks_deinit - when the lookout has forgotten them. `pace` may be NULL. */
 void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace);
 
-/* Without memory the marks become void. */
-void gf_marks_add_pending(struct gf_marks *marks, struct gf_bytes key);
-void gf_marks_add_postponed(struct gf_marks *marks, struct gf_bytes key);
-void gf_marks_add_deferred(struct gf_marks *marks, struct gf_bytes key);
-void gf_marks_add_scanned(struct gf_marks *marks, struct gf_bytes key);
+/* gf_marks_add - to one of the sets that stay on the instance's core. Without memory the marks
+ * become void. */
+void gf_marks_add(struct gf_marks *marks, struct gf_dict *keys, struct gf_bytes key);
 
 /* gf_marks_stamp - the writer reads the key with this hash anew. */
 void gf_marks_stamp(struct gf_marks *marks, uint64_t hash);

@@ -194,7 +194,7 @@ static void key_index(struct pass *pass, struct gf_bytes key)
         if (!pass->is_starved && room_await(pass) && document_put(pass, key))
             return;
         pass->is_starved = true;
-        gf_marks_add_pending(pass->marks, key);
+        gf_marks_add(pass->marks, &pass->marks->pending, key);
     }
     gf_index_retire(index, key, pace);
 }
@@ -205,7 +205,7 @@ static void key_postpone(struct pass *pass, struct gf_bytes name)
 
     gf_backlog_note(pass->instance);
     if (gf_index_find(index, name) == GF_NO_DOC || key_read(pass, name, false))
-        gf_marks_add_postponed(pass->marks, name);
+        gf_marks_add(pass->marks, &pass->marks->postponed, name);
     else
         gf_index_retire(index, name, &pass->task->pace);
 }
@@ -539,7 +539,7 @@ static void preview_index(struct pass *pass, struct gf_bytes key)
         gf_pace_step(&pass->task->pace, steps_count);
         if (is_read && room_await(pass) && document_put(pass, key))
             return;
-        gf_marks_add_deferred(marks, key);
+        gf_marks_add(marks, &marks->deferred, key);
         marks->deferred_size += was_deferred ? 0 : size;
         marks->lookout->may_have_preview = true;
     }
@@ -675,7 +675,7 @@ static void expired_mark(struct pass *pass)
         uint16_t partition = (uint16_t)gf_index_partition(instance->index, doc);
         struct gf_marks *marks = gf_marks_of(instance, partition);
 
-        gf_marks_add_pending(marks, gf_index_key(instance->index, doc));
+        gf_marks_add(marks, &marks->pending, gf_index_key(instance->index, doc));
     }
 }
 
