@@ -24,6 +24,11 @@ static uint32_t others_find(const struct gf_view *view, uint32_t with, uint32_t 
     return seats_find(view, with, without) & ~(1u << view->self);
 }
 
+static bool is_majority(const struct gf_view *view, uint32_t seats)
+{
+    return __builtin_popcount(seats & view->voters) > __builtin_popcount(view->voters) / 2;
+}
+
 uint32_t gf_policy_leader(const struct gf_view *view)
 {
     uint32_t claimants = others_find(view, GF_NODE_LEADS, 0);
@@ -185,8 +190,7 @@ bool gf_policy_others_can_elect(const struct gf_view *view)
         if (view->seats[i].connected)
             seats |= 1u << i | view->seats[i].links;
     }
-    seats &= view->voters & ~seats_find(view, GF_NODE_INCOMPLETE, 0);
-    return __builtin_popcount(seats) > __builtin_popcount(view->voters) / 2;
+    return is_majority(view, seats & ~seats_find(view, GF_NODE_INCOMPLETE, 0));
 }
 
 bool gf_policy_throttles(const struct gf_view *view, uint32_t heirs)
@@ -203,15 +207,8 @@ bool gf_policy_throttles(const struct gf_view *view, uint32_t heirs)
 
 bool gf_policy_lacks_disks(const struct gf_view *view)
 {
-    uint32_t good = view->voters & seats_find(view, 0, GF_NODE_BAD_DISK);
-
     return others_find(view, GF_NODE_BAD_DISK, 0) != 0 &&
-           __builtin_popcount(good) <= __builtin_popcount(view->voters) / 2;
-}
-
-static bool is_majority(const struct gf_view *view, uint32_t seats)
-{
-    return __builtin_popcount(seats & view->voters) > __builtin_popcount(view->voters) / 2;
+           !is_majority(view, seats_find(view, 0, GF_NODE_BAD_DISK));
 }
 
 bool gf_policy_needs_self(const struct gf_view *view)
@@ -243,7 +240,7 @@ uint8_t gf_policy_version(const struct gf_view *view)
 
         for (uint32_t i = 0; i < view->seats_count; i++)
             seats |= (uint32_t)(view->seats[i].version >= version) << i;
-        if (__builtin_popcount(seats & view->voters) > __builtin_popcount(view->voters) / 2)
+        if (is_majority(view, seats))
             break;
     }
     return version;

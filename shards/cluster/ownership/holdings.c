@@ -107,7 +107,7 @@ struct gf_holding gf_holdings_find(const struct gf_holdings *holdings, uint32_t 
     return found ? *found : none;
 }
 
-static bool is_later(struct gf_log_end a, struct gf_log_end b)
+bool gf_holdings_is_later(struct gf_log_end a, struct gf_log_end b)
 {
     return a.term != b.term ? a.term > b.term : a.index > b.index;
 }
@@ -129,7 +129,8 @@ bool gf_holdings_find_latest(const struct gf_holdings *nodes, const struct gf_cl
         end = gf_holdings_find(&nodes[node], partition).end;
         running_count++;
         told_count += end.index != 0;
-        if (best == GF_NO_NODE || is_later(end, gf_holdings_find(&nodes[best], partition).end))
+        if (best == GF_NO_NODE ||
+            gf_holdings_is_later(end, gf_holdings_find(&nodes[best], partition).end))
             best = node;
     }
     if (running_count > 1 && told_count < running_count)

@@ -36,6 +36,9 @@ void gf_holdings_deinit(struct gf_holdings *holdings);
 
 struct gf_holding gf_holdings_find(const struct gf_holdings *holdings, uint32_t partition);
 
+/* gf_holdings_is_later - log `a` is more up to date than `b` (Raft, section 5.4.1). */
+bool gf_holdings_is_later(struct gf_log_end a, struct gf_log_end b);
+
 /* gf_holdings_find_latest - which running node has the most up-to-date log of a partition without a
  * majority. A copy that does not vote yet may be the one.
  *

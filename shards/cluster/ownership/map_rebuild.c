@@ -111,11 +111,6 @@ struct search {
     bool is_complete; /* each running node has told */
 };
 
-static bool is_later(struct gf_log_end a, struct gf_log_end b)
-{
-    return a.term != b.term ? a.term > b.term : a.index > b.index;
-}
-
 /* Of equal logs, each partition prefers another node's. */
 static struct search latest_find(const struct gf_cluster_map *map, const struct gf_holdings *nodes,
                                  uint32_t partition)
@@ -129,7 +124,7 @@ static struct search latest_find(const struct gf_cluster_map *map, const struct 
         if (map->nodes[node].life == 0)
             continue;
         search.is_complete &= end.index != 0;
-        if (is_later(end, search.end)) {
+        if (gf_holdings_is_later(end, search.end)) {
             search.node = node;
             search.end = end;
         }

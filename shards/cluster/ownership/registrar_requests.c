@@ -46,19 +46,25 @@ static enum gf_wish_result absent_voter_drain(struct gf_cluster_map *map,
     return GF_WISH_WAITS;
 }
 
+/* GF_NO_NODE: the map has none of this name. */
+static uint16_t node_named(const struct gf_cluster_map *map, struct gf_bytes name)
+{
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        if (gf_map_node_exists(&map->nodes[i]) &&
+            gf_bytes_equal(name, gf_bytes_of(map->nodes[i].name)))
+            return i;
+    }
+    return GF_NO_NODE;
+}
+
 static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struct gf_wish *wish)
 {
     const struct gf_cluster_map *map = &registrar->next;
-    uint16_t number = GF_NO_NODE;
+    uint16_t number = node_named(map, wish->subject);
     uint32_t takers_count = 0;
 
-    for (uint16_t i = 0; i < map->nodes_count; i++) {
-        if (gf_map_node_exists(&map->nodes[i]) &&
-            gf_bytes_equal(wish->subject, gf_bytes_of(map->nodes[i].name)))
-            number = i;
-        else
-            takers_count += gf_map_node_takes(&map->nodes[i]);
-    }
+    for (uint16_t i = 0; i < map->nodes_count; i++)
+        takers_count += i != number && gf_map_node_takes(&map->nodes[i]);
     if (number == GF_NO_NODE)
         return absent_voter_drain(change(registrar), wish);
     if (wish->kind == GF_WISH_DRAIN && !map->nodes[number].is_drained) {
@@ -76,17 +82,6 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
     change(registrar)->nodes[number].is_drained = wish->kind == GF_WISH_DRAIN;
     gf_map_drains_add(change(registrar), &map->nodes[number]);
     return GF_WISH_WAITS;
-}
-
-/* GF_NO_NODE: the map has none of this name. */
-static uint16_t node_named(const struct gf_cluster_map *map, struct gf_bytes name)
-{
-    for (uint16_t i = 0; i < map->nodes_count; i++) {
-        if (gf_map_node_exists(&map->nodes[i]) &&
-            gf_bytes_equal(name, gf_bytes_of(map->nodes[i].name)))
-            return i;
-    }
-    return GF_NO_NODE;
 }
 
 /* A new leader knows no sizes until it has heard the nodes. */

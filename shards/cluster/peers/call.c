@@ -37,8 +37,7 @@ struct handshake {
 struct gf_peer_call {
     struct gf_peers *peers;
     const struct handshake *handshake;
-    bool is_by_seat;
-    struct gf_link link; /* of such a one, in gf_peers.seat_calls, unless it is NEW */
+    struct gf_link link; /* of a call by seat, in gf_peers.seat_calls, unless it is NEW */
     enum call_state state;
     struct gf_callee callee;
     void (*done)(void *owner, const struct gf_peer_call_result *result);
@@ -90,7 +89,7 @@ static void call_connect(struct gf_peer_call *call, const char *ip, uint16_t por
         return;
     }
     call_move(call, CALL_NEW, CALL_CONNECTING);
-    if (call->is_by_seat)
+    if (!call->callee.ip)
         gf_list_push_back(&call->peers->seat_calls, &call->link);
     core->driver->ops->connect(core->driver, ip, port, &call->connect);
 }
@@ -125,7 +124,7 @@ static void call_end(struct gf_peer_call *call, struct gf_peer_call_result resul
 
     if (!result.why)
         call->wire = NULL;
-    else if (call->is_by_seat && is_for_clients && !result.card)
+    else if (!call->callee.ip && is_for_clients && !result.card)
         gf_recall_soon(call->peers, call->callee.seat);
     if (result.card || result.membership)
         gf_twins_hear_answer(call->peers,
@@ -143,7 +142,7 @@ static bool call_is_excused(const struct gf_peer_call *call)
 {
     const struct gf_peers *peers = call->peers;
 
-    return call->is_by_seat && (gf_peers_is_busy(peers->worker, call->callee.seat) ||
+    return !call->callee.ip && (gf_peers_is_busy(peers->worker, call->callee.seat) ||
                                 gf_peers_is_busy(peers->worker, peers->charter->seat));
 }
 
@@ -314,7 +313,6 @@ gf_peer_call_start(struct gf_peers *peers, const struct gf_callee *callee,
     *call = (struct gf_peer_call){
         .peers = peers,
         .handshake = callee->ip ? &by_address : &by_seat,
-        .is_by_seat = !callee->ip,
         .callee = *callee,
         .done = done,
         .owner = owner,

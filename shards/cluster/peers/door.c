@@ -21,12 +21,9 @@
 
 #define GUESTS_MAX 256u /* on one core; then the oldest goes */
 
-enum guest_state { GUEST_STOPPING, GUEST_PROVING };
-
 struct guest {
     struct gf_peers *peers;
     struct gf_link link;
-    enum guest_state state;
     uint64_t deadline_ns;
     struct gf_conn *conn; /* until it is PROVING */
     struct gf_wire *wire; /* from then on */
@@ -173,7 +170,6 @@ static void guest_challenge(struct guest *guest)
 
     driver->ops->addresses(driver, conn->handle, &local, &remote);
     gf_host_of(&remote, guest->visit.ip);
-    guest->state = GUEST_PROVING;
     guest->conn = NULL;
     guest->wire = gf_wire_open(guest->peers, (struct gf_socket){.handle = conn->handle});
     gf_wire_own(guest->wire, &guest_hooks, guest);
@@ -196,7 +192,6 @@ static void guest_take_hello(struct guest *guest)
     struct gf_conn *conn = guest->conn;
 
     memcpy(guest->visit.opening.nonces.caller, conn->in.data + GF_HELLO_NONCE_AT, GF_NONCE_SIZE);
-    guest->state = GUEST_STOPPING;
     conn->stopping_recv = true;
     driver->ops->recv_stop(driver, &conn->recv);
 }
@@ -213,7 +208,7 @@ static void door_recv_done(struct gf_op *op, int result)
         conn->in_since_ns = conn->worker->core->now_ns;
         if (conn->in.size == GF_HELLO_SIZE)
             guest_take_hello(guest_add(conn));
-    } else if (is_open && result == GF_ECANCELED && guest && guest->state == GUEST_STOPPING) {
+    } else if (is_open && result == GF_ECANCELED && guest) {
         guest_challenge(guest);
     } else {
         if (guest)
