@@ -102,37 +102,30 @@ enum gf_message_id gf_admin_request_propose(struct gf_batch *batch,
     return is_edit || result == GF_WISH_OVERTAKEN ? GF_MSG_USERS_IN_DOUBT : GF_MSG_NOT_SHARED;
 }
 
-/* CLUSTER DRAIN [name] [CANCEL] */
-static enum gf_wish_result drain(struct gf_batch *batch, const struct gf_call *call)
+/* CLUSTER DRAIN [name] [CANCEL]
+ * CLUSTER MOVE partition name|RELEASE
+ * CLUSTER RECOVER ACCEPT-DATA-LOSS [PARTITION number] */
+static struct gf_wish wish_of(const struct gf_worker *worker, const struct gf_call *call)
 {
-    bool cancels =
-        call->words_count > 2 && gf_bytes_is(call->words[call->words_count - 1], "CANCEL");
-    struct gf_bytes own = gf_bytes_of(batch->hold.worker->server->identity->self.text);
+    struct gf_wish wish = {
+        .kind = GF_WISH_RECOVER, .subject = GF_BYTES(""), .request = GF_BYTES("")};
+    const struct gf_bytes *words = call->words;
+    uint32_t count = call->words_count;
 
-    return request_send(
-        batch, (struct gf_wish){.kind = cancels ? GF_WISH_UNDRAIN : GF_WISH_DRAIN,
-                                .subject = call->words_count > 2u + cancels ? call->words[2] : own,
-                                .request = GF_BYTES("")});
-}
+    if (gf_bytes_is(words[1], "DRAIN")) {
+        bool cancels = count > 2 && gf_bytes_is(words[count - 1], "CANCEL");
 
-/* CLUSTER RECOVER ACCEPT-DATA-LOSS [PARTITION number] */
-static enum gf_wish_result recover(struct gf_batch *batch, const struct gf_call *call)
-{
-    struct gf_bytes partition = call->words_count == 5 ? call->words[4] : GF_BYTES("");
-
-    return request_send(
-        batch,
-        (struct gf_wish){.kind = GF_WISH_RECOVER, .subject = partition, .request = GF_BYTES("")});
-}
-
-/* CLUSTER MOVE partition name|RELEASE */
-static enum gf_wish_result move(struct gf_batch *batch, const struct gf_call *call)
-{
-    bool releases = gf_bytes_is(call->words[3], "RELEASE");
-
-    return request_send(batch, (struct gf_wish){.kind = releases ? GF_WISH_RELEASE : GF_WISH_MOVE,
-                                                .subject = call->words[2],
-                                                .request = call->words[3]});
+        wish.kind = cancels ? GF_WISH_UNDRAIN : GF_WISH_DRAIN;
+        wish.subject =
+            count > 2u + cancels ? words[2] : gf_bytes_of(worker->server->identity->self.text);
+    } else if (gf_bytes_is(words[1], "MOVE")) {
+        wish.kind = gf_bytes_is(words[3], "RELEASE") ? GF_WISH_RELEASE : GF_WISH_MOVE;
+        wish.subject = words[2];
+        wish.request = words[3];
+    } else if (count == 5) {
+        wish.subject = words[4];
+    }
+    return wish;
 }
 
 void gf_admin_request_send(struct gf_batch *batch, const struct gf_call *call,
@@ -158,9 +151,7 @@ void gf_admin_request_send(struct gf_batch *batch, const struct gf_call *call,
         [GF_WISH_TOO_OLD] = {.error = GF_MSG_CLUSTER_VERSION},
         [GF_WISH_MISFIT] = {.error = GF_MSG_USERS_IN_DOUBT},
     };
-    enum gf_wish_result result = gf_bytes_is(call->words[1], "MOVE")    ? move(batch, call)
-                                 : gf_bytes_is(call->words[1], "DRAIN") ? drain(batch, call)
-                                                                        : recover(batch, call);
+    enum gf_wish_result result = request_send(batch, wish_of(batch->hold.worker, call));
     struct gf_reply to;
 
     if (result == GF_WISH_DONE) {
