@@ -12,7 +12,6 @@ struct catch_up {
     struct gf_fanout_command fanout; /* first */
     uint64_t since_ns; /* of the first look: a write may be later than the clock of its own turn */
     uint64_t end_ns;
-    uint32_t count;
 };
 
 static void timer_fired(struct gf_timer *timer)
@@ -20,30 +19,25 @@ static void timer_fired(struct gf_timer *timer)
     struct catch_up *wait = gf_container(timer, struct catch_up, fanout.rest);
     struct gf_worker *worker = wait->fanout.worker;
     struct gf_replicas replicas = gf_roster_read(worker->server->roster);
+    uint32_t count = 0;
 
     if (wait->since_ns == 0)
         wait->since_ns = worker->core->now_ns;
-    wait->count = 0;
     for (uint32_t i = 0; i < replicas.count; i++)
-        wait->count +=
-            replicas.items[i].is_complete && replicas.items[i].synced_ns > wait->since_ns;
-    if ((wait->count == 0 || wait->count < replicas.count) && worker->core->now_ns < wait->end_ns &&
+        count += replicas.items[i].is_complete && replicas.items[i].synced_ns > wait->since_ns;
+    if ((count == 0 || count < replicas.count) && worker->core->now_ns < wait->end_ns &&
         !gf_fanout_command_is_deserted(&wait->fanout)) {
         gf_timer_start(worker->core, timer, LOOK_NS);
         return;
     }
+    wait->fanout.total = count;
     gf_fanout_command_finish(&wait->fanout);
-}
-
-static void catch_up_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
-{
-    gf_reply_int(reply, gf_container(fanout, struct catch_up, fanout)->count);
 }
 
 void gf_catch_up_start(struct gf_exec *x, uint32_t timeout_ms)
 {
     static const struct gf_fanout_command_kind kind = {.size = sizeof(struct catch_up),
-                                                       .answer = catch_up_answer};
+                                                       .answer = gf_fanout_command_answer_total};
     struct gf_fanout_command *fanout = gf_fanout_command_create(x, &kind);
     struct catch_up *wait = gf_container(fanout, struct catch_up, fanout);
 
