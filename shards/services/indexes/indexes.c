@@ -1,7 +1,6 @@
 /* Makes a core's instances and names follow the setting. See indexes.h. */
 #include "shards/services/indexes/indexes.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "core/hash.h"
@@ -289,31 +288,16 @@ struct gf_indexes_figures gf_indexes_figures(const struct gf_worker *worker)
 
 /* ---- SWAPDB ---------------------------------------------------------------------------------- */
 
-static int ids_compare(const void *a, const void *b)
-{
-    return *(const uint16_t *)a - *(const uint16_t *)b;
-}
-
 static const struct gf_server *server_of(struct gf_event_sink *sink)
 {
     return gf_container(sink, struct gf_indexes, sink)->tasks.worker->server;
-}
-
-/* The partition may be borrowed. */
-static struct gf_lookout *lookout_of(const struct gf_server *server, uint16_t id)
-{
-    const struct gf_worker *owner = &server->workers[server->router.owners[id]];
-    const uint16_t *found = bsearch(&id, owner->owned, owner->owned_count, sizeof(id), ids_compare);
-
-    GF_ASSERT(found != NULL);
-    return &owner->indexes->lookouts[found - owner->owned];
 }
 
 static void databases_swapped(struct gf_event_sink *sink, struct gf_partition *partition,
                               uint32_t a, uint32_t b)
 {
     if (a == 0 || b == 0)
-        gf_lookout_swap(lookout_of(server_of(sink), (uint16_t)partition->id),
+        gf_lookout_swap(gf_lookout_of(server_of(sink), (uint16_t)partition->id),
                         partition->databases[a + b]);
 }
 
@@ -324,13 +308,14 @@ static void key_changed(struct gf_event_sink *sink, const struct gf_event *event
     if (GF_LIKELY(atomic_load_explicit(&server->index_swaps_count, memory_order_relaxed) == 0) ||
         event->db != 0 || !event->x)
         return;
-    gf_lookout_hear(lookout_of(server, (uint16_t)gf_router_partition(&server->router, event->key)),
-                    event->key);
+    gf_lookout_hear(
+        gf_lookout_of(server, (uint16_t)gf_router_partition(&server->router, event->key)),
+        event->key);
 }
 
 void gf_indexes_foresee_write(struct gf_worker *worker, uint16_t partition, struct gf_bytes key)
 {
-    gf_lookout_mark(lookout_of(worker->server, partition), key);
+    gf_lookout_mark(gf_lookout_of(worker->server, partition), key);
 }
 
 static void swaps_look(struct gf_worker *worker)

@@ -1,6 +1,8 @@
 /* Passes the keys of a partition to the indexes that cover them. See lookout.h. */
 #include "shards/services/indexes/lookout.h"
 
+#include <stdlib.h>
+
 #include "modules/keyspace/cursor.h"
 #include "shards/cluster/ownership/preview.h"
 #include "shards/server.h"
@@ -11,6 +13,20 @@
 
 #define PENDING_MAX 1024u /* keys that the walks of others bring to the marks of one partition */
 #define COVERED_MAX 256u  /* a stretch ends early when many indexes cover the same keys */
+
+static int ids_compare(const void *a, const void *b)
+{
+    return *(const uint16_t *)a - *(const uint16_t *)b;
+}
+
+struct gf_lookout *gf_lookout_of(const struct gf_server *server, uint16_t id)
+{
+    const struct gf_worker *owner = &server->workers[server->router.owners[id]];
+    const uint16_t *found = bsearch(&id, owner->owned, owner->owned_count, sizeof(id), ids_compare);
+
+    GF_ASSERT(found != NULL);
+    return &owner->indexes->lookouts[found - owner->owned];
+}
 
 static struct gf_partition *partition_of(const struct gf_lookout *lookout)
 {

@@ -18,6 +18,7 @@
 #include "modules/keyspace/observer.h"
 
 struct gf_marks;
+struct gf_server;
 struct gf_worker;
 
 struct gf_lookout {
@@ -37,6 +38,9 @@ struct gf_lookout {
     /* What the last has brought, if that can be backfilled. It is only compared. */
     const struct gf_keyspace *swapped;
 };
+
+/* gf_lookout_of - that of a partition, which may be borrowed. */
+struct gf_lookout *gf_lookout_of(const struct gf_server *server, uint16_t id);
 
 void gf_lookout_deinit(struct gf_lookout *lookout);
 

@@ -1,8 +1,6 @@
 /* Collects the keys that an index must look at. See marks.h. */
 #include "shards/services/indexes/marks.h"
 
-#include <stdlib.h>
-
 #include "modules/keyspace/cursor.h"
 #include "shards/server.h"
 #include "shards/services/indexes/backlog.h"
@@ -13,18 +11,12 @@
 #define SPARE_MARKS 4096u
 #define STAMPS_COUNT 16384u
 
-static int marks_compare(const void *partition, const void *marks)
-{
-    return *(const uint16_t *)partition - ((const struct gf_marks *)marks)->partition;
-}
-
 struct gf_marks *gf_marks_of(const struct gf_instance *instance, uint16_t partition)
 {
-    struct gf_marks *marks = bsearch(&partition, instance->marks, instance->worker->owned_count,
-                                     sizeof(*marks), marks_compare);
+    const struct gf_lookout *lookout = gf_lookout_of(instance->worker->server, partition);
 
-    GF_ASSERT(marks != NULL);
-    return marks;
+    GF_ASSERT(lookout->worker == instance->worker);
+    return &instance->marks[lookout->place];
 }
 
 void gf_marks_init(struct gf_marks *marks, struct gf_instance *instance, struct gf_lookout *lookout)
