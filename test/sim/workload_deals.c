@@ -256,24 +256,38 @@ static void send_job(struct deal *deal, uint32_t index,
     deal_send(deal, index, &command, check);
 }
 
-/* A transaction also adds 0 to an account, so the job often arrives in a lent partition or a row.
- * With a second job, a waiter locks all its keys while the core is still running batches. */
+/* The watched key is never written, but a flush may abort the transaction. */
+static void check_watched_gift(struct deal *deal, const struct sim_reply *reply)
+{
+    if (reply->kind != SIM_REPLY_NULL)
+        check_exec(deal, reply);
+}
+
+/* A transaction also adds 0 to an account, so the job arrives in a row; or after WATCH, in a lent
+ * partition. With a second job, a waiter locks all its keys while the core still runs batches. */
 static void play_give(struct sim_deals *deals, struct sim_client *client)
 {
     bool alone = deals->world->kind.monitors || sim_one_in(deals->world, 2);
-    struct deal *deal = deal_create(deals, client, alone ? 1 : 4);
+    uint32_t at = !alone && deals->world->kind.waits && sim_one_in(deals->world, 2);
+    struct deal *deal = deal_create(deals, client, alone ? 1 : at + 4);
+    struct sim_command watch = {0};
 
     if (alone) {
         send_job(deal, 0, check_given);
         return;
     }
-    send_words(deal, 0, "MULTI", check_simple);
-    send_job(deal, 1, check_simple);
+    if (at > 0) {
+        sim_command_print(&watch, "WATCH");
+        sim_command_print(&watch, "untouched:%d", client->id);
+        deal_send(deal, 0, &watch, check_simple);
+    }
+    send_words(deal, at, "MULTI", check_simple);
+    send_job(deal, at + 1, check_simple);
     if (deals->world->kind.waits && deals->jobs_given + 1 < SIM_JOBS_MAX && deals->jobs_given % 2)
-        send_job(deal, 2, check_simple);
+        send_job(deal, at + 2, check_simple);
     else
-        send_change(deal, 2, "INCRBY", (uint32_t)sim_below(deals->world, SIM_ACCOUNTS));
-    send_words(deal, 3, "EXEC", check_exec);
+        send_change(deal, at + 2, "INCRBY", (uint32_t)sim_below(deals->world, SIM_ACCOUNTS));
+    send_words(deal, at + 3, "EXEC", at > 0 ? check_watched_gift : check_exec);
 }
 
 static void play_take(struct sim_deals *deals, struct sim_client *client)
