@@ -47,7 +47,7 @@ void gf_borrow_give_back(struct gf_worker *worker);
  * no answer waits for another core's disk or keyspace events. */
 bool gf_borrow_is_on(const struct gf_worker *worker);
 
-/* gf_borrow_begin - with true, the plan's partitions are here until gf_borrow_end. Otherwise nothing
- * has happened. */
+/* gf_borrow_begin - with true, the plan's partitions are here until gf_borrow_end. Otherwise
+ * nothing has happened. */
 bool gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *conn, const struct gf_plan *plan);
 void gf_borrow_end(struct gf_borrow *borrow);

@@ -1,8 +1,9 @@
 /* A row that cannot finish at once goes on as a job of its core. Its request holds the keys, so
  * later rows on those keep their order behind it, and all others go on.
  *
- * On its fiber, it waits for its values from disk, and then runs; in slices if it is long. Thousands
- * of rows may need the disk at once. Beyond GF_ROW_READERS_MAX, they queue before they begin.
+ * On its fiber, it waits for its values from disk, and then runs; in slices if it is long.
+ * Thousands of rows may need the disk at once. Beyond GF_ROW_READERS_MAX, they queue before they
+ * begin.
  */
 #pragma once
 

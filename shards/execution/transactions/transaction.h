@@ -10,7 +10,7 @@
  * the transaction. EXEC takes the first of these ways that is open to it:
  *
  *   rows      Its commands are plain and independent: they go into batches (batching.h).
- *   at once   Its commands are plain and short, and their keys are free, in memory and on this core.
+ *   at once   Its commands are plain and short, and their keys are free, in memory and here.
  *             It needs no lock and no fiber.
  *   a job     It locks its keys and the watched ones, and may pause (scripts/job.h).
  *
