@@ -32,12 +32,12 @@ struct gf_partition {
     struct gf_keyspace **garbage;       /* flushed, cleared in slices; owned             */
     uint32_t garbage_count;
     uint32_t garbage_capacity;
-    struct gf_key_table watched;      /* gf_watched.node (watch.h)                     */
-    struct gf_key_table waited;       /* struct gf_wait_line (waiters.h)                 */
+    struct gf_name_table watched;     /* gf_watched.node (watch.h)                     */
+    struct gf_name_table waited;      /* struct gf_wait_line (waiters.h)                 */
     struct gf_list waited_ready;      /* gf_wait_line.ready_link, while it is on loan   */
     uint32_t waited_known;            /* lines, as its own core has counted them        */
     struct gf_list waited_leaving;    /* places that leave when it is back; not lent    */
-    struct gf_key_table tracked;      /* gf_tracked.node (tracking.h)                  */
+    struct gf_name_table tracked;     /* gf_tracked.node (tracking.h)                  */
     uint64_t tracked_items;           /* their readers                                  */
     struct gf_move_notes *move_notes; /* while it moves to another node; or NULL; borrowed */
     uint64_t evictable;               /* keys, as its own core last counted them */

@@ -101,7 +101,7 @@ static const struct gf_object *noted_find(const struct gf_move_keys *keys, struc
 {
     const struct gf_key_node *it = &gf_move_note_of(link)->keyed;
 
-    return is_locked(keys, it->hash) ? NULL : object_find(place_of(keys, it->db, it->key));
+    return is_locked(keys, it->named.hash) ? NULL : object_find(place_of(keys, it->db, it->key));
 }
 
 /* Returns whether a note of this list can be handled now. If not, a fetch is under way. It is not
@@ -178,7 +178,7 @@ static void small_send(struct gf_move_keys *keys, struct gf_chain *out)
     struct gf_parcel_place place = place_of(keys, note->keyed.db, note->keyed.key);
     const struct gf_object *object;
 
-    if (is_locked(keys, note->keyed.hash)) {
+    if (is_locked(keys, note->keyed.named.hash)) {
         gf_list_push_back(&notes->small, &note->link);
         return;
     }
@@ -267,7 +267,7 @@ static bool slice_send(struct gf_move_keys *keys, struct gf_chain *out)
     smalls_send(keys, out);
     if (!keys->tapped)
         keys->tapped = gf_move_note_of(gf_list_peek_front(&notes_of(keys)->large));
-    return keys->tapped && !is_locked(keys, keys->tapped->keyed.hash) &&
+    return keys->tapped && !is_locked(keys, keys->tapped->keyed.named.hash) &&
            note_prepare(keys, &notes_of(keys)->large, &keys->tapped->link) && large_send(keys, out);
 }
 

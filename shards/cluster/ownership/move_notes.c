@@ -72,7 +72,7 @@ void gf_move_notes_add(struct gf_move_notes *notes, uint32_t origin, uint64_t ha
         return;
     note = gf_alloc(GF_MEMORY_OTHER, sizeof(*note) + key.size);
     *note = (struct gf_move_note){
-        .keyed = {.hash = hash, .db = origin, .key = {(const char *)(note + 1), key.size}}};
+        .keyed = {.named.hash = hash, .db = origin, .key = {(const char *)(note + 1), key.size}}};
     if (key.size > 0)
         memcpy(note + 1, key.data, key.size);
     gf_key_table_add(&notes->table, &note->keyed);
@@ -127,7 +127,7 @@ static bool purge_queue(struct gf_worker *worker, struct gf_move_notes *notes,
         worker->partitions[gf_router_partition(&worker->server->router, note->keyed.key)];
     struct gf_saver saver = {.chain = &notes->queue};
 
-    if (gf_locks_has_holder(&worker->locks, note->keyed.hash) ||
+    if (gf_locks_has_holder(&worker->locks, note->keyed.named.hash) ||
         !queue_has_room(notes, note->keyed.key.size))
         return false;
     gf_save_u64(&saver, GF_MOVE_PURGE);

@@ -33,10 +33,10 @@ struct gf_move_note {
 struct gf_move_notes {
     uint32_t origin; /* the walk over all keys is here, and will see changes behind this place */
     uint64_t cursor;
-    uint32_t *dbs;             /* by origin: its number now; owned */
-    uint32_t *origins;         /* the reverse; owned */
-    struct gf_key_table table; /* gf_move_note.keyed; owned */
-    struct gf_list small;      /* oldest first */
+    uint32_t *dbs;              /* by origin: its number now; owned */
+    uint32_t *origins;          /* the reverse; owned */
+    struct gf_name_table table; /* gf_move_note.keyed; owned */
+    struct gf_list small;       /* oldest first */
     uint32_t small_count;
     struct gf_list large;  /* those that go in pieces; any with GF_MOVE_SENDINGS_MAX at the end */
     struct gf_chain queue; /* of records; owned */

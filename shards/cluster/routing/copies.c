@@ -47,7 +47,7 @@ struct copies {
     struct gf_reply_budget answer; /* the bytes of `reply` */
     struct gf_keyspace_context context;
     struct gf_keyspace **databases; /* owned */
-    struct gf_key_table table;
+    struct gf_name_table table;
     struct copy *first; /* owned */
     struct copy *changed;
     struct copy **changed_end;
@@ -76,7 +76,7 @@ static struct copy *copy_find(struct copies *copies, uint32_t db, struct gf_byte
         return gf_container(found, struct copy, keyed);
     copy = gf_alloc(GF_MEMORY_OTHER, sizeof(*copy) + key.size);
     *copy = (struct copy){
-        .keyed = {.hash = hash, .db = db, .key = {(const char *)(copy + 1), key.size}},
+        .keyed = {.named.hash = hash, .db = db, .key = {(const char *)(copy + 1), key.size}},
         .next = copies->first};
     if (key.size > 0)
         memcpy(copy + 1, key.data, key.size);
@@ -306,7 +306,7 @@ static void copy_put(struct copies *copies, struct copy *copy)
     struct gf_parcel_place place = place_of(copies, copy->keyed.db, copy->keyed.key);
     struct gf_party *party = gf_coordinator_party(c, place.key);
     struct gf_object *object =
-        gf_keyspace_peek_key(place.keyspace, copy->keyed.hash, place.key, place.now_ms);
+        gf_keyspace_peek_key(place.keyspace, copy->keyed.named.hash, place.key, place.now_ms);
     struct gf_chain parcel = {0};
     struct gf_hold_pace pace;
     struct gf_chain *out;

@@ -157,7 +157,7 @@ static struct gf_undo_record *key_record_add(struct gf_undo *undo, uint32_t db, 
     if (gf_key_table_find(&undo->keys, db, hash, key))
         return NULL;
     record = record_add(undo, db, key);
-    record->keyed.hash = hash;
+    record->keyed.named.hash = hash;
     record->is_listed = true;
     gf_key_table_add(&undo->keys, &record->keyed);
     return record;

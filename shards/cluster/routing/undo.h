@@ -31,7 +31,7 @@ struct gf_hold_key;
 struct gf_undo {
     struct gf_batch *batch;
     struct gf_event_sink sink;   /* tells which keys a command changes */
-    struct gf_key_table keys;    /* the records since the last SWAPDB or flush */
+    struct gf_name_table keys;   /* the records since the last SWAPDB or flush */
     struct gf_undo_record *last; /* of all, linked backwards; owned */
     size_t size;                 /* bytes of their parcels */
 };

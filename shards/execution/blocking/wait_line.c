@@ -80,7 +80,7 @@ static struct gf_wait_line *line_create(struct gf_worker *worker, const struct g
 
     key.data = memcpy(line + 1, key.data, key.size);
     line->keyed =
-        (struct gf_key_node){.db = place->waiter->caller.db, .hash = place->hash, .key = key};
+        (struct gf_key_node){.db = place->waiter->caller.db, .named.hash = place->hash, .key = key};
     line->partition = place->partition;
     line->marked_ns = UINT64_MAX;
     atomic_init(&line->missing_at, UINT64_MAX);
@@ -112,7 +112,7 @@ static void line_set_filled(struct gf_wait_line *line)
 /* Whoever holds the key may have taken its value, and not have committed that yet. */
 static bool line_is_held(const struct gf_worker *worker, const struct gf_wait_line *line)
 {
-    return gf_locks_key_is_held(&worker->locks, line->partition, line->keyed.hash);
+    return gf_locks_key_is_held(&worker->locks, line->partition, line->keyed.named.hash);
 }
 
 static void line_rewind(struct gf_wait_line *line)
@@ -534,7 +534,7 @@ void gf_waiters_check(const struct gf_worker *worker)
         lines += partition->waited_known;
         if (partition->owner != worker->core->id)
             continue;
-        gf_name_table_check(&partition->waited.names);
+        gf_name_table_check(&partition->waited);
         GF_ASSERT(partition->waited_known == partition->waited.count);
     }
     GF_ASSERT(lines == worker->waiting.lines);

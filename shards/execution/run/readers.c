@@ -76,7 +76,8 @@ static struct gf_tracked *tracked_create(uint64_t hash, struct gf_bytes key)
 
     if (key.size > 0)
         memcpy(bytes, key.data, key.size);
-    tracked->node = (struct gf_key_node){.hash = hash, .key = {.data = bytes, .size = key.size}};
+    tracked->node =
+        (struct gf_key_node){.named.hash = hash, .key = {.data = bytes, .size = key.size}};
     return tracked;
 }
 

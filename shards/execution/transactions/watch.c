@@ -66,7 +66,7 @@ static struct gf_watched *watched_create(const struct gf_watch *watch)
     if (watch->key.size > 0)
         memcpy(key, watch->key.data, watch->key.size);
     watched->node = (struct gf_key_node){
-        .hash = watch->hash, .db = watch->db, .key = {.data = key, .size = watch->key.size}};
+        .named.hash = watch->hash, .db = watch->db, .key = {.data = key, .size = watch->key.size}};
     return watched;
 }
 
@@ -155,7 +155,7 @@ static void watched_swap(void *context, struct gf_key_node *node)
     for (uint32_t i = 0; i < 2; i++) {
         const struct gf_keyspace *keyspace = swap->partition->databases[dbs[i]];
 
-        if (keyspace && gf_keyspace_peek_key(keyspace, node->hash, node->key, swap->now_ms)) {
+        if (keyspace && gf_keyspace_peek_key(keyspace, node->named.hash, node->key, swap->now_ms)) {
             gf_container(node, struct gf_watched, node)->version++;
             return;
         }

@@ -36,7 +36,7 @@ static uint64_t hash_of(struct gf_bytes text)
     return gf_hash64(text.data, text.size, 0);
 }
 
-static struct gf_index_name *name_find(const struct gf_key_table *names, struct gf_bytes text)
+static struct gf_index_name *name_find(const struct gf_name_table *names, struct gf_bytes text)
 {
     struct gf_key_node *node = gf_key_table_find(names, 0, hash_of(text), text);
 
@@ -53,9 +53,10 @@ static void name_add(struct gf_indexes *indexes, struct gf_bytes text, struct gf
 {
     struct gf_index_name *name = gf_alloc(GF_MEMORY_OTHER, sizeof(*name) + text.size + target.size);
 
-    *name = (struct gf_index_name){.node = {.hash = hash_of(text), .key = {name->text, text.size}},
-                                   .instance = instance,
-                                   .target = {name->text + text.size, target.size}};
+    *name = (struct gf_index_name){
+        .node = {.named.hash = hash_of(text), .key = {name->text, text.size}},
+        .instance = instance,
+        .target = {name->text + text.size, target.size}};
     memcpy(name->text, text.data, text.size);
     memcpy(name->text + text.size, target.data, target.size);
     gf_key_table_add(&indexes->names, &name->node);

@@ -15,7 +15,7 @@ struct gf_indexes {
     struct gf_list instances;     /* gf_instance.link; dropped ones, too, until they are freed */
     struct gf_list edits;         /* on the keeper: those that wait, behind the one that runs */
     struct gf_rope *setting;      /* that the names follow; held; NULL at first */
-    struct gf_key_table names;    /* of indexes and aliases; owned */
+    struct gf_name_table names;   /* of indexes and aliases; owned */
     struct gf_coverage *coverage; /* held; NULL without an index */
     struct gf_lookout *lookouts;  /* in the order of gf_worker.owned; owned */
     struct gf_linker linker;

@@ -36,7 +36,7 @@ bool gf_key_queue_push(struct gf_key_queue *queue, uint32_t db, struct gf_bytes 
                        uint64_t time_ns)
 {
     uint64_t hash = gf_keyspace_hash(queue->seed, key);
-    struct gf_key_table *table = &queue->tables[table_of(hash)];
+    struct gf_name_table *table = &queue->tables[table_of(hash)];
     struct gf_queued_key *queued;
 
     if (gf_key_table_find(table, db, hash, key))
@@ -45,7 +45,8 @@ bool gf_key_queue_push(struct gf_key_queue *queue, uint32_t db, struct gf_bytes 
     if (!queued)
         return false;
     *queued = (struct gf_queued_key){
-        .node = {.hash = hash, .db = db, .key = {queued->bytes, key.size}}, .time_ns = time_ns};
+        .node = {.named.hash = hash, .db = db, .key = {queued->bytes, key.size}},
+        .time_ns = time_ns};
     if (key.size > 0)
         memcpy(queued->bytes, key.data, key.size);
     gf_key_table_add(table, &queued->node);
@@ -66,7 +67,7 @@ struct gf_queued_key *gf_key_queue_next(const struct gf_key_queue *queue,
 void gf_key_queue_remove(struct gf_key_queue *queue, struct gf_queued_key *key)
 {
     queue->size -= size_of(key);
-    gf_key_table_remove(&queue->tables[table_of(key->node.hash)], &key->node);
+    gf_key_table_remove(&queue->tables[table_of(key->node.named.hash)], &key->node);
     gf_list_remove(&key->link);
     gf_free(GF_MEMORY_SNAPSHOT, key);
 }

@@ -15,7 +15,7 @@ struct gf_queued_key {
 
 struct gf_key_queue {
     struct gf_list order; /* gf_queued_key.link; owned */
-    struct gf_key_table tables[GF_KEY_QUEUE_TABLES];
+    struct gf_name_table tables[GF_KEY_QUEUE_TABLES];
     uint64_t seed;
     size_t size; /* bytes of memory, about */
 };

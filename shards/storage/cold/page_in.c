@@ -22,18 +22,18 @@ static struct gf_object *stub_of(const struct gf_page_in *in, const struct gf_pa
     const struct gf_keyspace *keyspace = partition->databases[key->keyed.db];
 
     gf_core_assert_here(partition->owner);
-    return keyspace ? gf_stub_find(keyspace, key->keyed.hash) : NULL;
+    return keyspace ? gf_stub_find(keyspace, key->keyed.named.hash) : NULL;
 }
 
 static bool has_key(const struct gf_page_in *in, uint32_t db, uint64_t hash)
 {
-    return in->top && ((in->first.keyed.hash == hash && in->first.keyed.db == db) ||
+    return in->top && ((in->first.keyed.named.hash == hash && in->first.keyed.db == db) ||
                        gf_key_table_find(&in->others, db, hash, GF_BYTES("")));
 }
 
 void gf_page_in_add(struct gf_page_in *in, uint32_t db, uint16_t partition, uint64_t hash)
 {
-    struct gf_page_in_key key = {.keyed = {.hash = hash, .db = db, .key = GF_BYTES("")},
+    struct gf_page_in_key key = {.keyed = {.named.hash = hash, .db = db, .key = GF_BYTES("")},
                                  .below = in->top,
                                  .partition = partition,
                                  .is_use = !in->no_touch};
@@ -109,7 +109,7 @@ static void key_load(const struct gf_page_in *in, const struct gf_page_in_key *k
         idle_ms = GF_STUB_NO_GUEST;
     else if (key->is_use)
         idle_ms = gf_object_unused_ms(&partition->context, stub, gf_core_now_ms(in->worker->core));
-    (void)gf_stub_load(partition->databases[key->keyed.db], key->keyed.hash, stub, idle_ms);
+    (void)gf_stub_load(partition->databases[key->keyed.db], key->keyed.named.hash, stub, idle_ms);
 }
 
 static void window_load(struct gf_page_in *in)

@@ -33,7 +33,7 @@ struct gf_page_in {
     struct gf_page_in_key *top;  /* a stack of their keys; owned */
     uint32_t fetching_count;     /* so many from the top are in `fetch` */
     struct gf_page_in_key first; /* the lowest, which needs no allocation */
-    struct gf_key_table others;
+    struct gf_name_table others;
     bool is_large;        /* it has no memory for the records beside their values */
     uint64_t loaded_size; /* since it last looked at the memory */
     struct gf_timer rest; /* while it waits for room */
