@@ -6,20 +6,15 @@
 #include "core/alloc.h"
 #include "core/core.h"
 #include "core/hash.h"
-#include "shards/base/partitions/router.h"
 #include "shards/base/placement/planner_copies.h"
+#include "shards/base/placement/planner_loads.h"
 #include "shards/base/placement/planner_owners.h"
 #include "shards/base/placement/planner_pins.h"
-#include "shards/base/placement/planner_shares.h"
 
 #define ORPHANS_SEEN 128u /* for one choice; all would take quadratic time in a new cluster */
 
 /* One node, as it will be after the moves under way. */
-struct load {
-    uint32_t level;         /* its partitions, and its offset (planner_shares.h) */
-    uint32_t *cores;        /* its partitions by core; owned */
-    const uint16_t *owners; /* core by partition; borrowed from `routers` */
-    uint64_t name_hash;
+struct node {
     uint32_t incoming_count;
     bool sends;       /* or has nothing that another node could take now */
     uint32_t refused; /* 1 + the partition that it sends to a full node; or 0 */
@@ -27,9 +22,9 @@ struct load {
 
 struct planner {
     struct gf_cluster_map *map;
-    struct load *loads; /* by node; owned */
-    struct gf_router *routers;
-    uint16_t *orphans; /* the partitions without an owner; owned */
+    struct gf_loads loads; /* the partitions that each node will own */
+    struct node *nodes;    /* owned */
+    uint16_t *orphans;     /* the partitions without an owner; owned */
     uint32_t orphans_count;
     uint32_t takers_count;
     uint32_t offsets_sum;
@@ -43,42 +38,14 @@ static bool takes(const struct planner *planner, const struct gf_map_node *node)
     return planner->needs_drained ? gf_map_node_stays(node) : gf_map_node_takes(node);
 }
 
-static void load_add(struct load *load, uint32_t partition, int by)
-{
-    load->level += (uint32_t)by;
-    load->cores[load->owners[partition]] += (uint32_t)by;
-}
-
-static uint32_t core_load(const struct load *load, uint32_t partition)
-{
-    return load->cores[load->owners[partition]];
-}
-
-static void load_init(struct planner *planner, uint16_t number, uint32_t offset)
-{
-    const struct gf_map_node *node = &planner->map->nodes[number];
-    struct gf_router *router = &planner->routers[node->cores];
-
-    if (!router->owners)
-        gf_router_init(router, planner->map->partitions_count, node->cores);
-    planner->loads[number] = (struct load){
-        .level = offset,
-        .cores = gf_alloc_zero(GF_MEMORY_OTHER, node->cores * sizeof(uint32_t)),
-        .owners = router->owners,
-        .name_hash = gf_hash64(node->name, strlen(node->name), 0),
-    };
-    planner->takers_count += takes(planner, node);
-    planner->offsets_sum += offset;
-}
-
 static void move_count(struct planner *planner, uint32_t id)
 {
     const struct gf_map_partition *it = &planner->map->partitions[id];
 
-    planner->loads[it->owner].sends = true;
-    planner->loads[it->target].incoming_count++;
-    load_add(&planner->loads[it->owner], id, -1);
-    load_add(&planner->loads[it->target], id, 1);
+    planner->nodes[it->owner].sends = true;
+    planner->nodes[it->target].incoming_count++;
+    gf_load_add(&planner->loads.nodes[it->owner], id, -1);
+    gf_load_add(&planner->loads.nodes[it->target], id, 1);
 }
 
 static void move_call_off(struct planner *planner, struct gf_map_partition *it)
@@ -95,7 +62,7 @@ static void partition_count(struct planner *planner, uint32_t id)
     struct gf_map_partition *it = &planner->map->partitions[id];
 
     if (it->owner != GF_NO_NODE)
-        load_add(&planner->loads[it->owner], id, 1);
+        gf_load_add(&planner->loads.nodes[it->owner], id, 1);
     else
         planner->orphans[planner->orphans_count++] = (uint16_t)id;
     if (it->move == 0)
@@ -104,7 +71,7 @@ static void partition_count(struct planner *planner, uint32_t id)
         (planner->map->nodes[it->target].is_full && it->outsize != 0))
         move_call_off(planner, it);
     else if (planner->map->nodes[it->target].is_full)
-        planner->loads[it->owner].refused = 1 + id;
+        planner->nodes[it->owner].refused = 1 + id;
     else
         move_count(planner, id);
 }
@@ -143,7 +110,7 @@ static bool has_only_misfits(const struct planner *planner, uint16_t from, uint1
 static uint32_t rank_of(const struct planner *planner, uint16_t node)
 {
     return (uint32_t)!gf_cluster_map_has_ease(planner->map, node) << 31 |
-           planner->loads[node].level;
+           planner->loads.nodes[node].level;
 }
 
 /* The emptiest node that can be the target of a move, or without `from` the owner of an orphan; or
@@ -157,7 +124,7 @@ static uint16_t taker_find(const struct planner *planner, uint16_t from)
         const struct gf_map_node *node = &planner->map->nodes[i];
 
         if ((planner->takers_count > 0 ? takes(planner, node) : node->life != 0) &&
-            (!is_move || (i != from && planner->loads[i].incoming_count < GF_MOVES_IN_MAX &&
+            (!is_move || (i != from && planner->nodes[i].incoming_count < GF_MOVES_IN_MAX &&
                           !is_closed(planner, i))) &&
             (best == GF_NO_NODE || rank_of(planner, i) < rank_of(planner, best)) &&
             !(is_move && has_only_misfits(planner, from, i)))
@@ -169,7 +136,7 @@ static uint16_t taker_find(const struct planner *planner, uint16_t from)
 /* Partitions beyond its share; a node that takes none has the most. */
 static uint32_t urgency_of(const struct planner *planner, uint16_t node)
 {
-    uint32_t level = planner->loads[node].level;
+    uint32_t level = planner->loads.nodes[node].level;
 
     return level > 0 && !takes(planner, &planner->map->nodes[node]) ? UINT32_MAX : level;
 }
@@ -180,7 +147,7 @@ static uint16_t giver_find(const struct planner *planner, uint32_t least)
     uint16_t best = GF_NO_NODE;
 
     for (uint16_t i = 0; i < planner->map->nodes_count; i++) {
-        if (urgency_of(planner, i) >= least && !planner->loads[i].sends &&
+        if (urgency_of(planner, i) >= least && !planner->nodes[i].sends &&
             (best == GF_NO_NODE || urgency_of(planner, i) > urgency_of(planner, best)))
             best = i;
     }
@@ -190,10 +157,10 @@ static uint16_t giver_find(const struct planner *planner, uint32_t least)
 /* Lower is better. */
 static uint64_t cost_of(const struct planner *planner, uint32_t id, uint16_t from, uint16_t to)
 {
-    const struct load *taker = &planner->loads[to];
-    uint64_t left = from == GF_NO_NODE ? 0 : core_load(&planner->loads[from], id);
+    const struct gf_load *taker = &planner->loads.nodes[to];
+    uint64_t left = from == GF_NO_NODE ? 0 : gf_load_of_core(&planner->loads.nodes[from], id);
 
-    return (uint64_t)core_load(taker, id) << 48 | (UINT16_MAX - left) << 32 |
+    return (uint64_t)gf_load_of_core(taker, id) << 48 | (UINT16_MAX - left) << 32 |
            (uint32_t)~gf_hash64(&id, sizeof(id), taker->name_hash);
 }
 
@@ -239,7 +206,7 @@ static bool orphan_place(struct planner *planner)
                                                     .since = map->version,
                                                     .copies = map->partitions[id].copies,
                                                     .pin = map->partitions[id].pin};
-    load_add(&planner->loads[to], id, 1);
+    gf_load_add(&planner->loads.nodes[to], id, 1);
     return true;
 }
 
@@ -263,8 +230,8 @@ static struct imbalance mean_of(const struct planner *planner)
 
         for (uint16_t i = 0; i < map->nodes_count; i++) {
             if (is_closed(planner, i) && takes(planner, &map->nodes[i]) &&
-                planner->loads[i].level < high) {
-                count -= planner->loads[i].level;
+                planner->loads.nodes[i].level < high) {
+                count -= planner->loads.nodes[i].level;
                 sharers_count--;
             }
         }
@@ -282,7 +249,7 @@ static struct imbalance imbalance_of(const struct planner *planner)
     struct imbalance it = mean_of(planner);
 
     for (uint16_t i = 0; i < map->nodes_count; i++) {
-        uint32_t count = planner->loads[i].level;
+        uint32_t count = planner->loads.nodes[i].level;
 
         if (!takes(planner, &map->nodes[i]))
             it.surplus += count;
@@ -297,7 +264,7 @@ static struct imbalance imbalance_of(const struct planner *planner)
 static void move_set(struct planner *planner, uint32_t id, uint16_t to)
 {
     struct gf_cluster_map *map = planner->map;
-    uint32_t refused = planner->loads[map->partitions[id].owner].refused;
+    uint32_t refused = planner->nodes[map->partitions[id].owner].refused;
 
     if (refused != 0)
         move_call_off(planner, &map->partitions[refused - 1]);
@@ -322,18 +289,18 @@ static bool move_begin(struct planner *planner)
         bool must_go;
 
         if (to == GF_NO_NODE || id == map->partitions_count) {
-            planner->loads[from].sends = true;
+            planner->nodes[from].sends = true;
             continue;
         }
         must_go = !takes(planner, &map->nodes[from]) &&
                   (map->partitions[id].outsize != 0 || planner->needs_any);
-        if (planner->loads[to].level < limit || must_go) {
+        if (planner->loads.nodes[to].level < limit || must_go) {
             move_set(planner, id, to);
             return true;
         }
         if (map->partitions[id].outsize == 0)
             break;
-        planner->loads[from].sends = true;
+        planner->nodes[from].sends = true;
     }
     return false;
 }
@@ -345,7 +312,7 @@ static bool relief_begin(struct planner *planner)
 
     for (uint16_t from = 0; from < map->nodes_count; from++) {
         bool gives = map->nodes[from].life != 0 && map->nodes[from].excess_size > 0 &&
-                     takes(planner, &map->nodes[from]) && !planner->loads[from].sends;
+                     takes(planner, &map->nodes[from]) && !planner->nodes[from].sends;
         uint16_t to = gives ? taker_find(planner, from) : GF_NO_NODE;
         uint32_t id =
             to != GF_NO_NODE ? partition_choose(planner, from, to) : map->partitions_count;
@@ -384,35 +351,30 @@ static bool needs_any(const struct planner *planner)
 
 static bool run_without_copies(struct gf_cluster_map *map, struct gf_router *routers)
 {
-    struct planner *planner = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*planner));
-    uint32_t offsets[GF_NODES_MAX];
-    bool has_changed;
+    struct planner planner = {
+        .map = map,
+        .nodes = gf_alloc_zero(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(struct node)),
+        .orphans = gf_alloc(GF_MEMORY_OTHER, map->partitions_count * sizeof(uint16_t)),
+        .needs_drained = true,
+    };
 
-    gf_shares_offsets(map, GF_SHARE_OWNED, offsets);
-    planner->map = map;
-    planner->routers = routers;
-    planner->orphans = gf_alloc(GF_MEMORY_OTHER, map->partitions_count * sizeof(uint16_t));
-    planner->loads = gf_alloc_zero(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(struct load));
-    planner->needs_drained = true;
+    gf_loads_init(&planner.loads, map, GF_SHARE_OWNED, routers);
     for (uint16_t i = 0; i < map->nodes_count; i++)
-        planner->needs_drained &= !gf_map_node_takes(&map->nodes[i]);
+        planner.needs_drained &= !gf_map_node_takes(&map->nodes[i]);
     for (uint16_t i = 0; i < map->nodes_count; i++) {
-        if (map->nodes[i].life != 0)
-            load_init(planner, i, offsets[i]);
+        planner.takers_count += takes(&planner, &map->nodes[i]);
+        planner.offsets_sum += gf_load_offset(&planner.loads.nodes[i]);
     }
     for (uint32_t id = 0; id < map->partitions_count; id++)
-        partition_count(planner, id);
-    planner->needs_any = needs_any(planner);
-    while (orphan_place(planner) ||
-           (planner->takers_count > 0 && (relief_begin(planner) || move_begin(planner))))
-        planner->has_changed = true;
-    has_changed = planner->has_changed;
-    for (uint32_t i = 0; i < map->nodes_count; i++)
-        gf_free(GF_MEMORY_OTHER, planner->loads[i].cores);
-    gf_free(GF_MEMORY_OTHER, planner->orphans);
-    gf_free(GF_MEMORY_OTHER, planner->loads);
-    gf_free(GF_MEMORY_OTHER, planner);
-    return has_changed;
+        partition_count(&planner, id);
+    planner.needs_any = needs_any(&planner);
+    while (orphan_place(&planner) ||
+           (planner.takers_count > 0 && (relief_begin(&planner) || move_begin(&planner))))
+        planner.has_changed = true;
+    gf_loads_deinit(&planner.loads);
+    gf_free(GF_MEMORY_OTHER, planner.orphans);
+    gf_free(GF_MEMORY_OTHER, planner.nodes);
+    return planner.has_changed;
 }
 
 /* A pass may make room for more, so passes repeat until one changes nothing. */

@@ -1,5 +1,5 @@
-/* What the planner counts for each node of a cluster with copies: either the partitions that it
- * owns, or those that it keeps a copy of. */
+/* What the planner counts for each node: either the partitions that it owns, or those that it keeps
+ * a copy of. */
 #pragma once
 
 #include "shards/base/placement/planner_shares.h"
