@@ -151,6 +151,17 @@ uint16_t gf_cluster_map_find_any_life(const struct gf_cluster_map *map, uint64_t
     return GF_NO_NODE;
 }
 
+bool gf_cluster_map_has_outage(const struct gf_cluster_map *map)
+{
+    uint32_t count = 0, down_count = 0;
+
+    for (uint32_t i = 0; i < map->nodes_count; i++) {
+        count += gf_map_node_exists(&map->nodes[i]);
+        down_count += gf_map_node_exists(&map->nodes[i]) && map->nodes[i].life == 0;
+    }
+    return 3 * down_count > count;
+}
+
 uint32_t gf_cluster_map_owned(const struct gf_cluster_map *map, uint16_t node)
 {
     uint32_t count = 0;

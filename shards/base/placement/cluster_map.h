@@ -138,6 +138,9 @@ uint16_t gf_cluster_map_find_life(const struct gf_cluster_map *map, uint64_t lif
 /* gf_cluster_map_find_any_life - also of a node that is cut off. */
 uint16_t gf_cluster_map_find_any_life(const struct gf_cluster_map *map, uint64_t life);
 
+/* gf_cluster_map_has_outage - over a third of the nodes are down. */
+bool gf_cluster_map_has_outage(const struct gf_cluster_map *map);
+
 /* gf_cluster_map_owned - how many partitions the node owns. */
 uint32_t gf_cluster_map_owned(const struct gf_cluster_map *map, uint16_t node);
 

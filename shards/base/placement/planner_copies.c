@@ -102,17 +102,6 @@ static void nodes_forget(struct planner *planner)
     }
 }
 
-static bool may_repair(const struct gf_cluster_map *map)
-{
-    uint32_t count = 0, down_count = 0;
-
-    for (uint32_t i = 0; i < map->nodes_count; i++) {
-        count += gf_map_node_exists(&map->nodes[i]);
-        down_count += gf_map_node_exists(&map->nodes[i]) && map->nodes[i].life == 0;
-    }
-    return 3 * down_count <= count;
-}
-
 static uint16_t zone_number(struct planner *planner, const char *name)
 {
     for (uint32_t i = 0; name[0] && i < planner->zones_count; i++) {
@@ -131,7 +120,7 @@ static void nodes_judge(struct planner *planner)
     uint32_t keepers_count = 0;
     uint16_t zones[GF_NODES_MAX] = {0};
 
-    planner->may_repair = may_repair(map);
+    planner->may_repair = !gf_cluster_map_has_outage(map);
     planner->is_calm = true;
     for (uint32_t i = 0; i < map->nodes_count; i++) {
         const struct gf_map_node *node = &map->nodes[i];

@@ -169,17 +169,6 @@ static struct reason heirs_judge(const struct gf_cluster_map *map, uint32_t id)
     return best;
 }
 
-static bool is_outage(const struct gf_cluster_map *map)
-{
-    uint32_t count = 0, down_count = 0;
-
-    for (uint32_t i = 0; i < map->nodes_count; i++) {
-        count += gf_map_node_exists(&map->nodes[i]);
-        down_count += gf_map_node_exists(&map->nodes[i]) && map->nodes[i].life == 0;
-    }
-    return 3 * down_count > count;
-}
-
 /* Of a partition that is short of copies, and makes no step. */
 static struct reason repair_judge(const struct gf_cluster_map *map, uint32_t id)
 {
@@ -191,7 +180,7 @@ static struct reason repair_judge(const struct gf_cluster_map *map, uint32_t id)
 
         if (node->life != 0)
             continue;
-        if (node->is_drained || (node->is_given_up && !is_outage(map)))
+        if (node->is_drained || (node->is_given_up && !gf_cluster_map_has_outage(map)))
             return takers_judge(map, id, false);
         reason = (struct reason){node->is_given_up ? OUTAGE : MAY_RETURN, copies->nodes[i], id};
     }
