@@ -107,12 +107,6 @@ static bool store_save(struct gf_stub_store *store, const struct gf_object *stub
     return true;
 }
 
-static int64_t data_size_here(void)
-{
-    return atomic_load_explicit(&gf_core_here()->memory.bytes[GF_MEMORY_DATA],
-                                memory_order_relaxed);
-}
-
 /* Under a cap, values that stay would use up the reserve. */
 static bool has_headroom(struct gf_worker *worker)
 {
@@ -122,7 +116,7 @@ static bool has_headroom(struct gf_worker *worker)
 /* Reads do not wait for memory, so they could keep values faster than others go out. */
 static bool is_overfull(struct gf_worker *worker)
 {
-    return data_size_here() > worker->memory_ceiling && gf_cold_is_short(worker);
+    return gf_core_data_size(gf_core_here()) > worker->memory_ceiling && gf_cold_is_short(worker);
 }
 
 static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
@@ -133,7 +127,7 @@ static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *ke
     struct gf_cold_read *read;
     bool stays = has_headroom(here) && (idle_ms == GF_STUB_NO_GUEST || !is_overfull(here));
 
-    here->cold->data_size_before = data_size_here();
+    here->cold->data_size_before = gf_core_data_size(gf_core_here());
     read = value_read(cold, keyspace, stub, ret_value);
     if (!read)
         return false;
@@ -160,7 +154,7 @@ static void store_loaded(struct gf_stub_store *store)
 {
     struct gf_cold *cold = cold_of(store);
     const struct gf_cold *here = gf_worker_of(gf_core_here())->cold;
-    int64_t size = data_size_here() - here->data_size_before;
+    int64_t size = gf_core_data_size(gf_core_here()) - here->data_size_before;
 
     if (here == cold) {
         cold->loaded_size += size;

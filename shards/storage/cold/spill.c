@@ -291,8 +291,7 @@ enum gf_spill gf_cold_spill(struct gf_worker *worker)
 void gf_spill_retry(struct gf_cold *cold)
 {
     struct gf_worker *worker = cold->worker;
-    int64_t size =
-        atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+    int64_t size = gf_core_data_size(worker->core);
 
     if (size < cold->retried_size)
         cold->retried_size = size;

@@ -62,11 +62,6 @@ static void change_log(const struct gf_key_edit *edit, const struct gf_exec *x)
         gf_durable_changed(worker, &edit->hash);
 }
 
-static int64_t data_size(const struct gf_worker *worker)
-{
-    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
-}
-
 /* Its reads are no use of the key. */
 static void command_run(const struct gf_key_edit *edit, struct gf_exec *x)
 {
@@ -74,7 +69,7 @@ static void command_run(const struct gf_key_edit *edit, struct gf_exec *x)
     struct gf_worker *worker = edit->cause.worker;
     uint64_t hidden = x->db - worker->settings.databases;
     bool was_untouched = context->untouched;
-    int64_t size = data_size(worker);
+    int64_t size = gf_core_data_size(worker->core);
 
     context->untouched = !(x->command->flags & GF_WRITE);
     x->command->run(x);
@@ -85,7 +80,8 @@ static void command_run(const struct gf_key_edit *edit, struct gf_exec *x)
     if (!x->changed)
         return;
     if (hidden < GF_DESTINATIONS_MAX)
-        gf_survey_add(worker, edit->partition, (uint32_t)hidden, data_size(worker) - size);
+        gf_survey_add(worker, edit->partition, (uint32_t)hidden,
+                      gf_core_data_size(worker->core) - size);
     if (x->reply->failed || (x->command->flags & GF_INEXACT))
         gf_exec_set_inexact(x);
     change_log(edit, x);

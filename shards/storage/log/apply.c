@@ -217,8 +217,7 @@ static bool play_needs_lock(const struct gf_applier *applier)
 
 static bool has_used_its_share(const struct gf_worker *worker)
 {
-    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed) >
-           worker->memory_ceiling;
+    return gf_core_data_size(worker->core) > worker->memory_ceiling;
 }
 
 /* A node that has been full has more entries waiting than it may have room for. */

@@ -46,24 +46,20 @@ static uint64_t less(uint64_t size, uint64_t other)
     return size > other ? size - other : 0;
 }
 
-static int64_t booked(const struct gf_core *core)
-{
-    return atomic_load_explicit(&core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
-}
-
 static int64_t others_booked(const struct gf_worker *worker)
 {
     int64_t size = 0;
 
     for (uint16_t id = 0; id < worker->server->cores_count; id++)
-        size += id != worker->core->id ? booked(&worker->server->cores[id]) : 0;
+        size += id != worker->core->id ? gf_core_data_size(&worker->server->cores[id]) : 0;
     return size;
 }
 
 /* Bytes that this core's data takes in memory and in the file of cold values, about. */
 static int64_t data_account(const struct gf_worker *worker)
 {
-    return booked(worker->core) + (int64_t)gf_cold_live_size(worker) - worker->compact.misbooked;
+    return gf_core_data_size(worker->core) + (int64_t)gf_cold_live_size(worker) -
+           worker->compact.misbooked;
 }
 
 /* A witness goes by the data that the last rewrite has written. It sees no deletions, and the ratio
@@ -274,7 +270,8 @@ bool gf_compact_has_long_command(const struct gf_worker *worker)
     uint64_t size =
         atomic_load_explicit(&worker->durable.use.longest_command, memory_order_relaxed);
 
-    return size > 0 && (int64_t)size > (booked(worker->core) + others_booked(worker)) / LONG_PART;
+    return size > 0 &&
+           (int64_t)size > (gf_core_data_size(worker->core) + others_booked(worker)) / LONG_PART;
 }
 
 /* It leaves out the partitions that are lent to other cores. */

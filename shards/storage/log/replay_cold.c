@@ -89,11 +89,9 @@ static void look_fired(struct gf_timer *timer)
 
 void gf_replay_await_room(struct gf_worker *worker)
 {
-    const _Atomic int64_t *size = &worker->core->memory.bytes[GF_MEMORY_DATA];
     struct gf_replay_fiber *fiber = fiber_of(worker);
 
-    if (!fiber || atomic_load_explicit(size, memory_order_relaxed) <= worker->memory_ceiling ||
-        !is_short(worker))
+    if (!fiber || gf_core_data_size(worker->core) <= worker->memory_ceiling || !is_short(worker))
         return;
     fiber->offer.partition = worker->replay.partitions[worker->replay.partition];
     fiber->look.fired = look_fired;

@@ -210,7 +210,7 @@ int64_t gf_eviction_data_size(const struct gf_worker *worker)
 {
     const struct gf_stub_store *store = worker->heap->stubs;
 
-    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed) +
+    return gf_core_data_size(worker->core) +
            (store ? (int64_t)atomic_load_explicit(&store->live_size, memory_order_relaxed) : 0);
 }
 

@@ -50,8 +50,7 @@ static int64_t ceiling_of(const struct gf_worker *worker)
         return INT64_MIN;
     if (!gf_reserve_is_capped())
         return INT64_MAX;
-    return GF_HEADROOM_STEP +
-           atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+    return GF_HEADROOM_STEP + gf_core_data_size(worker->core);
 }
 
 bool gf_headroom_renew(struct gf_worker *worker)

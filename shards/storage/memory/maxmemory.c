@@ -46,11 +46,6 @@
 
 /* ---- What is to be free ---- */
 
-static int64_t core_data(const struct gf_worker *worker)
-{
-    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
-}
-
 static int64_t at_most(int64_t size, int64_t limit)
 {
     return size < limit ? size : limit;
@@ -220,7 +215,8 @@ static void share_room(struct gf_worker *worker, int64_t room)
     if (is_crowded(worker) || worker->headroom.is_exhausted ||
         gf_shortage_of_followers(worker, GF_SHORTAGE_MEMORY))
         room = -1;
-    worker->memory_ceiling = room >= 0 ? core_data(worker) + room / worker->core->count : INT64_MIN;
+    worker->memory_ceiling =
+        room >= 0 ? gf_core_data_size(worker->core) + room / worker->core->count : INT64_MIN;
 }
 
 /* ---- Making room ---- */

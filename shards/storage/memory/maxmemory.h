@@ -29,6 +29,7 @@
 #include <stdint.h>
 
 #include "core/alloc.h"
+#include "core/core.h"
 #include "modules/keyspace/evict.h"
 #include "shards/base/settings/settings.h"
 #include "shards/storage/memory/overflow.h"
@@ -84,6 +85,12 @@ int64_t gf_server_memory(struct gf_server *server);
 
 /* gf_server_memory_of - bytes of one kind on all cores. Any core. */
 int64_t gf_server_memory_of(const struct gf_server *server, enum gf_memory_kind kind);
+
+/* gf_core_data_size - bytes of GF_MEMORY_DATA in one core's account. Any core. */
+static inline int64_t gf_core_data_size(const struct gf_core *core)
+{
+    return atomic_load_explicit(&core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+}
 
 void gf_maxmemory_init(struct gf_worker *worker);
 

@@ -51,12 +51,6 @@ int64_t gf_pressure_share(const struct gf_worker *worker, int64_t room)
     return full_cores > 0 ? (full_cores - 1 - room) / full_cores : -room;
 }
 
-static int64_t data_of(const struct gf_server *server, uint16_t core)
-{
-    return atomic_load_explicit(&server->cores[core].memory.bytes[GF_MEMORY_DATA],
-                                memory_order_relaxed);
-}
-
 /* Of the cores that can move values to disk, the one with the most data; or cores_count. */
 static uint16_t core_to_spill(const struct gf_worker *worker)
 {
@@ -66,7 +60,8 @@ static uint16_t core_to_spill(const struct gf_worker *worker)
     for (uint16_t core = 0; worker->settings.cold_size > 0 && core < server->cores_count; core++) {
         if (atomic_load_explicit(&server->workers[core].maxmemory.may_spill,
                                  memory_order_relaxed) &&
-            (best == server->cores_count || data_of(server, core) > data_of(server, best)))
+            (best == server->cores_count ||
+             gf_core_data_size(&server->cores[core]) > gf_core_data_size(&server->cores[best])))
             best = core;
     }
     return best;
@@ -80,10 +75,11 @@ bool gf_pressure_may_spill(const struct gf_worker *worker)
 bool gf_pressure_spares_values(const struct gf_worker *worker)
 {
     const struct gf_server *server = worker->server;
-    int64_t own = data_of(server, worker->core->id);
+    int64_t own = gf_core_data_size(worker->core);
     uint16_t core = core_to_spill(worker);
 
-    return core < server->cores_count && data_of(server, core) > own + own / VALUES_PART;
+    return core < server->cores_count &&
+           gf_core_data_size(&server->cores[core]) > own + own / VALUES_PART;
 }
 
 /* A core that has big values to free, or values for the disk, or else the most keys. */
@@ -156,12 +152,11 @@ bool gf_pressure_ask(struct gf_worker *worker)
 bool gf_pressure_must_help(const struct gf_worker *worker)
 {
     const struct gf_server *server = worker->server;
-    const _Atomic int64_t *own_size = &worker->core->memory.bytes[GF_MEMORY_DATA];
     int64_t size = gf_server_memory_of(server, GF_MEMORY_DATA) / server->cores_count;
     int64_t keys = keys_mean(server);
     uint64_t asked_ns = worker->pressure.asked_ns;
 
     return keys_of(server, worker->core->id) >= keys - keys / SMALL_PART ||
-           atomic_load_explicit(own_size, memory_order_relaxed) >= size - size / SMALL_PART ||
+           gf_core_data_size(worker->core) >= size - size / SMALL_PART ||
            (asked_ns != 0 && gf_core_clock_ns(worker->core) - asked_ns >= PATIENCE_NS);
 }
