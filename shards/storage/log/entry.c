@@ -50,6 +50,13 @@ enum entry_step {
     STEP_DIGEST,
 };
 
+/* Of the steps that share a writer. */
+static const uint8_t steps_by_result[] = {
+    [GF_ENTRY_DONE] = STEP_DONE,   [GF_ENTRY_ABORT] = STEP_ABORT, [GF_ENTRY_FORGET] = STEP_FORGET,
+    [GF_ENTRY_EPOCH] = STEP_EPOCH, [GF_ENTRY_SAFE] = STEP_SAFE,   [GF_ENTRY_VOID] = STEP_VOID,
+    [GF_ENTRY_CLOCK] = STEP_CLOCK, [GF_ENTRY_USED] = STEP_USED,   [GF_ENTRY_DIGEST] = STEP_DIGEST,
+};
+
 /* ---- writing ------------------------------------------------------------------------------- */
 
 /* All of these write to `at`, where there is room, and return where it goes on. */
@@ -327,22 +334,16 @@ void gf_entry_add_outcome(struct gf_buf *entry, struct gf_entry_state *state,
                           enum gf_entry_result what, uint64_t number)
 {
     char *at = put_begin(entry_reserve(entry, HEAD_SIZE_MAX), entry, state);
-    enum entry_step step = what == GF_ENTRY_DONE    ? STEP_DONE
-                           : what == GF_ENTRY_ABORT ? STEP_ABORT
-                                                    : STEP_FORGET;
 
-    entry_commit(entry, put_u64(put_byte(at, (uint8_t)step), number));
+    entry_commit(entry, put_u64(put_byte(at, steps_by_result[what]), number));
 }
 
 void gf_entry_add_epoch(struct gf_buf *entry, struct gf_entry_state *state,
                         enum gf_entry_result what, uint64_t epoch)
 {
     char *at = put_begin(entry_reserve(entry, HEAD_SIZE_MAX), entry, state);
-    enum entry_step step = what == GF_ENTRY_EPOCH  ? STEP_EPOCH
-                           : what == GF_ENTRY_SAFE ? STEP_SAFE
-                                                   : STEP_VOID;
 
-    entry_commit(entry, put_number(put_byte(at, (uint8_t)step), epoch));
+    entry_commit(entry, put_number(put_byte(at, steps_by_result[what]), epoch));
 }
 
 void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, uint64_t until_ms,
@@ -357,29 +358,14 @@ void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, ui
     state->now_ms = until_ms;
 }
 
-void gf_entry_add_clock(struct gf_buf *entry, struct gf_entry_state *state, uint64_t time_ms)
+void gf_entry_add_bytes(struct gf_buf *entry, struct gf_entry_state *state,
+                        const struct gf_entry_seen *seen, enum gf_entry_result what,
+                        struct gf_bytes bytes)
 {
-    char *at = put_begin(entry_reserve(entry, HEAD_SIZE_MAX), entry, state);
-
-    entry_commit(entry, put_number(put_byte(at, STEP_CLOCK), time_ms));
-}
-
-void gf_entry_add_used(struct gf_buf *entry, struct gf_entry_state *state,
-                       const struct gf_entry_seen *seen, struct gf_bytes notes)
-{
-    char *at = entry_reserve(entry, HEAD_SIZE_MAX + notes.size);
+    char *at = entry_reserve(entry, HEAD_SIZE_MAX + bytes.size);
 
     at = put_seen(put_begin(at, entry, state), state, seen);
-    entry_commit(entry, put_word(put_byte(at, STEP_USED), notes));
-}
-
-void gf_entry_add_digest(struct gf_buf *entry, struct gf_entry_state *state,
-                         const struct gf_entry_seen *seen, struct gf_bytes digest)
-{
-    char *at = entry_reserve(entry, HEAD_SIZE_MAX + digest.size);
-
-    at = put_seen(put_begin(at, entry, state), state, seen);
-    entry_commit(entry, put_word(put_byte(at, STEP_DIGEST), digest));
+    entry_commit(entry, put_word(put_byte(at, steps_by_result[what]), bytes));
 }
 
 void gf_entry_add_anew(struct gf_buf *entry, struct gf_entry_state *state)

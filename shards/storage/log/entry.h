@@ -164,11 +164,6 @@ void gf_entry_add_draft(struct gf_buf *entry, struct gf_entry_state *state,
 
 void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, uint64_t until_ms,
                           uint64_t feeds_mark);
-void gf_entry_add_clock(struct gf_buf *entry, struct gf_entry_state *state, uint64_t time_ms);
-void gf_entry_add_used(struct gf_buf *entry, struct gf_entry_state *state,
-                       const struct gf_entry_seen *seen, struct gf_bytes notes);
-void gf_entry_add_digest(struct gf_buf *entry, struct gf_entry_state *state,
-                         const struct gf_entry_seen *seen, struct gf_bytes digest);
 
 /* gf_entry_add_anew, _walked, _written - see above; cursor: of gf_keyspace_scan. */
 void gf_entry_add_anew(struct gf_buf *entry, struct gf_entry_state *state);
@@ -228,7 +223,7 @@ enum gf_entry_result {
 void gf_entry_add_outcome(struct gf_buf *entry, struct gf_entry_state *state,
                           enum gf_entry_result what, uint64_t number);
 
-/* gf_entry_add_epoch - EPOCH, SAFE or VOID. */
+/* gf_entry_add_epoch - EPOCH, SAFE or VOID; or CLOCK, with its time in the place of `epoch`. */
 void gf_entry_add_epoch(struct gf_buf *entry, struct gf_entry_state *state,
                         enum gf_entry_result what, uint64_t epoch);
 
@@ -237,3 +232,8 @@ void gf_entry_read(struct gf_entry_reader *reader, struct gf_bytes entry, struct
 /* gf_entry_next - what it says next. */
 enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader);
 void gf_entry_reader_deinit(struct gf_entry_reader *reader);
+
+/* gf_entry_add_bytes - `what` is USED or DIGEST. */
+void gf_entry_add_bytes(struct gf_buf *entry, struct gf_entry_state *state,
+                        const struct gf_entry_seen *seen, enum gf_entry_result what,
+                        struct gf_bytes bytes);

@@ -10,8 +10,8 @@
 
 static void clock_log(struct gf_worker *worker, uint16_t partition, uint64_t time_ms)
 {
-    gf_entry_add_clock(gf_journal_begin(worker->durable.journal, partition),
-                       &worker->record.states[partition], time_ms);
+    gf_entry_add_epoch(gf_journal_begin(worker->durable.journal, partition),
+                       &worker->record.states[partition], GF_ENTRY_CLOCK, time_ms);
 }
 
 static uint64_t next_until_ms(struct gf_worker *worker)

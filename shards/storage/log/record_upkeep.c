@@ -48,5 +48,5 @@ void gf_record_used(struct gf_worker *worker, uint16_t partition, uint32_t db,
     const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
     struct gf_page page = gf_page_bare(worker, partition);
 
-    gf_entry_add_used(page.entry, page.state, &seen, notes);
+    gf_entry_add_bytes(page.entry, page.state, &seen, GF_ENTRY_USED, notes);
 }

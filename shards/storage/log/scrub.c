@@ -267,8 +267,8 @@ static void step_append(struct gf_worker *worker, uint16_t partition,
 
     for (size_t i = 0; i < GF_COUNT(step.numbers); i++)
         step.numbers[i] = htole64(step.numbers[i]);
-    gf_entry_add_digest(page.entry, page.state, seen,
-                        (struct gf_bytes){(const char *)step.numbers, size});
+    gf_entry_add_bytes(page.entry, page.state, seen, GF_ENTRY_DIGEST,
+                       (struct gf_bytes){(const char *)step.numbers, size});
 }
 
 /* Returns the part behind the step's. */
