@@ -37,25 +37,30 @@ static void fanout_answered(struct gf_fanout *fanout)
     fanout_finish(fanout);
 }
 
-/* Whether the answer of this core comes later, by `done`. */
-static bool fanout_waits(struct gf_worker *worker, const struct gf_fanout *fanout,
-                         struct gf_settle *settle,
-                         void (*done)(struct gf_worker *worker, struct gf_settle *settle))
+static void leg_settled(struct gf_worker *worker, struct gf_settle *settle)
 {
-    *settle = (struct gf_settle){.done = done};
-    /* An epoch is not safe before every log says which earlier ones its start has given up. */
-    if (fanout->settled)
-        settle->position =
-            fanout->ends_epoch ? gf_durable_written(worker) : gf_durable_changes(worker);
-    else if (fanout->confirms && worker->record.on)
-        settle->position = gf_durable_seen(worker);
-    return gf_durable_wait(worker, settle);
+    struct gf_fanout_leg *leg = gf_container(settle, struct gf_fanout_leg, settle);
+
+    if (worker == leg->fanout->home)
+        fanout_answered(leg->fanout);
+    else
+        gf_message_return(worker, &leg->message);
 }
 
-static void fanout_here_settled(struct gf_worker *worker, struct gf_settle *settle)
+static void leg_arrive(struct gf_worker *worker, struct gf_message *message)
 {
-    (void)worker;
-    fanout_answered(gf_container(settle, struct gf_fanout, settle));
+    struct gf_fanout_leg *leg = gf_container(message, struct gf_fanout_leg, message);
+    struct gf_fanout *fanout = leg->fanout;
+
+    fanout->on_core(worker, fanout);
+    /* An epoch is not safe before every log says which earlier ones its start has given up. */
+    if (fanout->settled)
+        leg->settle.position =
+            fanout->ends_epoch ? gf_durable_written(worker) : gf_durable_changes(worker);
+    else if (fanout->confirms && worker->record.on)
+        leg->settle.position = gf_durable_seen(worker);
+    if (!gf_durable_wait(worker, &leg->settle))
+        leg_settled(worker, &leg->settle);
 }
 
 static void fanout_here_done(struct gf_op *op, int result)
@@ -63,23 +68,7 @@ static void fanout_here_done(struct gf_op *op, int result)
     struct gf_fanout *fanout = gf_container(op, struct gf_fanout, op);
 
     (void)result; /* always GF_OK */
-    fanout->on_core(fanout->home, fanout);
-    if (!fanout_waits(fanout->home, fanout, &fanout->settle, fanout_here_settled))
-        fanout_answered(fanout);
-}
-
-static void leg_settled(struct gf_worker *worker, struct gf_settle *settle)
-{
-    gf_message_return(worker, &gf_container(settle, struct gf_fanout_leg, settle)->message);
-}
-
-static void leg_arrive(struct gf_worker *worker, struct gf_message *message)
-{
-    struct gf_fanout_leg *leg = gf_container(message, struct gf_fanout_leg, message);
-
-    leg->fanout->on_core(worker, leg->fanout);
-    if (!fanout_waits(worker, leg->fanout, &leg->settle, leg_settled))
-        gf_message_return(worker, &leg->message);
+    leg_arrive(fanout->home, &fanout->legs[fanout->home->core->id].message);
 }
 
 static void leg_home(struct gf_worker *worker, struct gf_message *message)
@@ -95,22 +84,20 @@ static const struct gf_message_kind leg_kind = {.arrive = leg_arrive, .home = le
 void gf_fanout_start(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     uint16_t count = worker->core->count;
-    uint32_t leg = 0;
 
     fanout->home = worker;
     fanout->waiting = count;
     fanout->timer = (struct gf_timer){.fired = fanout_look};
     fanout->op = (struct gf_op){.done = fanout_here_done};
     gf_core_defer(worker->core, GF_PHASE_WORK, &fanout->op);
-    fanout->legs = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*fanout->legs));
+    fanout->legs = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*fanout->legs));
     for (uint16_t core = 0; core < count; core++) {
-        struct gf_fanout_leg *to = &fanout->legs[leg];
+        struct gf_fanout_leg *leg = &fanout->legs[core];
 
+        *leg = (struct gf_fanout_leg){.fanout = fanout, .settle.done = leg_settled};
         if (core == worker->core->id)
             continue;
-        leg++;
-        to->fanout = fanout;
-        to->message = gf_message_of(worker, &leg_kind, core);
-        gf_message_send(worker, &to->message);
+        leg->message = gf_message_of(worker, &leg_kind, core);
+        gf_message_send(worker, &leg->message);
     }
 }

@@ -24,18 +24,17 @@ struct gf_fanout_leg {
 struct gf_fanout {
     void (*on_core)(struct gf_worker *worker, struct gf_fanout *fanout);
     void (*done)(struct gf_worker *worker, struct gf_fanout *fanout); /* may free the fanout */
-    bool settled;            /* a core answers when all that its log holds by then is on the
+    bool settled;          /* a core answers when all that its log holds by then is on the
                                   disk; at once where there is no log. And `done` comes when
                                   nothing of it can be lost any more (epoch.h) ... */
-    bool confirms;           /* a core answers when a read of all its keys could (durable.h) */
-    bool ends_epoch;         /* it makes an epoch safe, so it waits for none */
-    uint64_t epoch;          /* the last one of what had been written */
-    struct gf_timer timer;   /* while that is not safe */
-    struct gf_settle settle; /* ... of this core */
-    uint32_t waiting;        /* cores that have not answered */
-    struct gf_op op;         /* runs this core's own part */
+    bool confirms;         /* a core answers when a read of all its keys could (durable.h) */
+    bool ends_epoch;       /* it makes an epoch safe, so it waits for none */
+    uint64_t epoch;        /* the last one of what had been written */
+    struct gf_timer timer; /* while that is not safe */
+    uint32_t waiting;      /* cores that have not answered */
+    struct gf_op op;       /* runs this core's own part */
     struct gf_worker *home;
-    struct gf_fanout_leg *legs; /* one per other core; owned */
+    struct gf_fanout_leg *legs; /* by core; owned */
 };
 
 /* gf_fanout_start - on_core and done are set by the caller; `fanout` stays until done.
