@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "core/alloc.h"
 #include "core/assert.h"
 #include "core/driver.h"
 #include "core/error.h"
@@ -12,6 +11,7 @@
 #include "raft/journal.h"
 #include "shards/base/partitions/router.h"
 #include "shards/base/settings/settings.h"
+#include "shards/storage/log/small_files.h"
 
 #define VERSION 1u
 #define VERSION_MEMBER 2u /* older servers must not run on the logs of a cluster */
@@ -85,7 +85,7 @@ static int datadir_parse(struct gf_bytes text, struct gf_datadir *ret_datadir)
     return GF_OK;
 }
 
-static int datadir_write(struct gf_driver *driver, const char *path,
+static int datadir_write(struct gf_driver *driver, const char *dir,
                          const struct gf_datadir *datadir)
 {
     const char *logs = datadir->is_flat ? LOGS_FLAT : LOGS_COMPLETE;
@@ -100,8 +100,7 @@ static int datadir_write(struct gf_driver *driver, const char *path,
                  datadir->is_standalone ? STANDALONE : "", datadir->has_logs ? logs : "");
 
     GF_ASSERT(size > 0 && size < (int)sizeof(text));
-    return driver->ops->file_replace(driver, path,
-                                     (struct gf_bytes){.data = text, .size = (size_t)size});
+    return gf_small_file_replace(driver, dir, "gofish", gf_bytes_of(text));
 }
 
 /* ---- logs ---------------------------------------------------------------------------------- */
@@ -253,11 +252,8 @@ static int logs_remove(const struct gf_settings *settings, uint64_t layout,
 int gf_datadir_change(const struct gf_settings *settings, const struct gf_datadir *datadir,
                       struct gf_driver *driver, char *ret_why, size_t why_size)
 {
-    char path[GF_DATADIR_PATH_MAX];
-    int error;
+    int error = datadir_write(driver, settings->dir, datadir);
 
-    (void)snprintf(path, sizeof(path), "%s/gofish", settings->dir);
-    error = datadir_write(driver, path, datadir);
     if (error == GF_OK)
         error = logs_remove(settings, datadir->layout - 1, driver);
     if (error != GF_OK)
@@ -267,30 +263,26 @@ int gf_datadir_change(const struct gf_settings *settings, const struct gf_datadi
 
 /* ---- the start ----------------------------------------------------------------------------- */
 
-static int datadir_make(struct gf_driver *driver, const char *path, struct gf_datadir *datadir)
+static int datadir_make(struct gf_driver *driver, const char *dir, struct gf_datadir *datadir)
 {
     datadir->is_standalone = true;
     while (datadir->node == 0)
         driver->ops->random(driver, &datadir->node, sizeof(datadir->node));
     driver->ops->random(driver, &datadir->hash_seed, sizeof(datadir->hash_seed));
-    return datadir_write(driver, path, datadir);
+    return datadir_write(driver, dir, datadir);
 }
 
 int gf_datadir_read(struct gf_driver *driver, const char *dir, struct gf_datadir *ret_datadir)
 {
-    char path[GF_DATADIR_PATH_MAX];
-    char *text;
-    size_t size;
+    struct gf_buf text = {0};
     int error;
 
     if (strlen(dir) >= GF_DATADIR_PATH_MAX - LOG_SIZE)
         return GF_EINVAL;
-    (void)snprintf(path, sizeof(path), "%s/gofish", dir);
-    error = driver->ops->file_read(driver, path, &text, &size);
-    if (error != GF_OK)
-        return error;
-    error = datadir_parse((struct gf_bytes){.data = text, .size = size}, ret_datadir);
-    gf_free(GF_MEMORY_OTHER, text);
+    error = gf_small_file_read(driver, dir, "gofish", &text);
+    if (error == GF_OK)
+        error = datadir_parse(gf_buf_bytes(&text), ret_datadir);
+    gf_buf_deinit(&text);
     return error;
 }
 
@@ -334,14 +326,12 @@ int gf_datadir_open(const struct gf_settings *settings, uint16_t cores, struct g
                     struct gf_datadir *ret_datadir, char *ret_why, size_t why_size)
 {
     struct gf_datadir datadir = {.partitions = settings->partitions, .cores = cores, .layout = 1};
-    char path[GF_DATADIR_PATH_MAX];
     int error;
 
     if (strlen(settings->dir) >= GF_DATADIR_PATH_MAX - LOG_SIZE) {
         snprintf(ret_why, why_size, "dir: the path is too long");
         return GF_EINVAL;
     }
-    (void)snprintf(path, sizeof(path), "%s/gofish", settings->dir);
     error = driver->ops->dir_make(driver, settings->dir);
     if (error == GF_OK)
         error = driver->ops->dir_lock(driver, settings->dir);
@@ -351,7 +341,7 @@ int gf_datadir_open(const struct gf_settings *settings, uint16_t cores, struct g
         error = unnamed_check(settings, driver, ret_why, why_size);
         if (error != GF_OK)
             return error;
-        error = datadir_make(driver, path, &datadir);
+        error = datadir_make(driver, settings->dir, &datadir);
         datadir.is_new = true;
     } else if (error == GF_OK && is_unused(settings, &datadir, driver)) {
         datadir.partitions = settings->partitions;
@@ -359,7 +349,7 @@ int gf_datadir_open(const struct gf_settings *settings, uint16_t cores, struct g
         datadir.is_new = true;
         error = logs_remove(settings, datadir.layout, driver);
         if (error == GF_OK)
-            error = datadir_write(driver, path, &datadir);
+            error = datadir_write(driver, settings->dir, &datadir);
     } else if (error == GF_OK) {
         error = logs_check(&datadir, settings, driver, ret_why, why_size);
         if (error != GF_OK)
