@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "core/bytes.h"
+#include "core/text.h"
 
 #define NS_PER_S 1000000000u
 
@@ -15,36 +15,13 @@ static const char *const names[GF_OUTPUT_CLASSES] = {
     [GF_OUTPUT_PUBSUB] = "pubsub",
 };
 
-/* The word up to the next space, which may be empty; *text goes behind that space, NULL at the
- * end. */
-static struct gf_bytes next_word(const char **text)
-{
-    /* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): the words have been counted */
-    const char *end = strchrnul(*text, ' ');
-    struct gf_bytes word = {.data = *text, .size = (size_t)(end - *text)};
-
-    *text = *end ? end + 1 : NULL;
-    return word;
-}
-
-static uint32_t words_count(const char *text)
-{
-    uint32_t count = 0;
-
-    while (text) {
-        next_word(&text);
-        count++;
-    }
-    return count;
-}
-
 /* One class and its three numbers. Returns what is wrong, or NULL. */
-static const char *limit_parse_class(const char **text, struct gf_output_limit *limits)
+static const char *limit_parse_class(struct gf_bytes *rest, struct gf_output_limit *limits)
 {
-    struct gf_bytes class = next_word(text);
-    struct gf_bytes hard = next_word(text);
-    struct gf_bytes soft = next_word(text);
-    struct gf_bytes soft_s = next_word(text);
+    struct gf_bytes class = gf_text_cut(rest, ' ');
+    struct gf_bytes hard = gf_text_cut(rest, ' ');
+    struct gf_bytes soft = gf_text_cut(rest, ' ');
+    struct gf_bytes soft_s = gf_text_cut(rest, ' ');
     struct gf_output_limit parsed;
     uint64_t seconds;
     uint32_t index = 0;
@@ -67,15 +44,17 @@ static const char *limit_parse_class(const char **text, struct gf_output_limit *
 const char *gf_output_limit_parse(const char *text, struct gf_output_limit *limits)
 {
     struct gf_output_limit parsed[GF_OUTPUT_CLASSES];
+    struct gf_bytes rest = gf_bytes_of(text);
+    size_t words_count = rest.size > 0; /* they may be empty */
     const char *why = NULL;
 
-    if (text[0] == '\0')
-        return NULL;
-    if (words_count(text) % 4 != 0)
+    for (size_t i = 0; i < rest.size; i++)
+        words_count += text[i] == ' ';
+    if (words_count % 4 != 0)
         return "Wrong number of arguments in buffer limit configuration.";
     memcpy(parsed, limits, sizeof(parsed));
-    while (text && !why)
-        why = limit_parse_class(&text, parsed);
+    while (rest.size > 0 && !why)
+        why = limit_parse_class(&rest, parsed);
     if (!why)
         memcpy(limits, parsed, sizeof(parsed));
     return why;

@@ -17,6 +17,7 @@
 #include "shards/base/settings/rope_diff.h"
 #include "shards/base/settings/scope.h"
 #include "shards/base/settings/slot_metrics.h"
+#include "shards/base/settings/word_list.h"
 
 static const struct gf_option_value gf_durability_values[] = {
     {.name = "none", .value = GF_DURABILITY_NONE},
@@ -306,18 +307,16 @@ static bool is_apart(uint64_t port, const struct gf_settings *settings, uint64_t
 
 bool gf_settings_spared(const struct gf_settings *settings, struct gf_database_set *ret_set)
 {
-    const char *text = settings->maxmemory_spared_databases;
+    struct gf_bytes rest = gf_bytes_of(settings->maxmemory_spared_databases);
     struct gf_database_set set = {0};
 
-    for (text += strspn(text, " "); *text != '\0'; text += strspn(text, " ")) {
-        struct gf_bytes word = {.data = text, .size = strcspn(text, " ")};
+    for (struct gf_bytes word; (word = gf_word_list_next(&rest)).size > 0;) {
         uint64_t db;
 
         if (!gf_bytes_parse_u64(word, &db) || db >= GF_DATABASES_MAX)
             return false;
         set.bits[db / 64] |= UINT64_C(1) << db % 64;
         set.has_any |= db < settings->databases;
-        text += word.size;
     }
     *ret_set = set;
     return true;

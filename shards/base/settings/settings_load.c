@@ -13,6 +13,7 @@
 #include "core/buf.h"
 #include "core/driver.h"
 #include "core/error.h"
+#include "core/text.h"
 #include "protocol/inline.h"
 #include "protocol/parser.h"
 #include "shards/base/settings/directive.h"
@@ -125,9 +126,8 @@ struct gf_bytes gf_settings_line_next(struct gf_bytes *rest)
 
 struct gf_bytes gf_settings_skip_bom(struct gf_bytes text)
 {
-    if (text.size < 3 || memcmp(text.data, "\xef\xbb\xbf", 3) != 0)
-        return text;
-    return (struct gf_bytes){.data = text.data + 3, .size = text.size - 3};
+    (void)gf_text_take(&text, "\xef\xbb\xbf");
+    return text;
 }
 
 static void take_text(struct gf_loader *loader, const char *path, struct gf_bytes text)
