@@ -452,7 +452,6 @@ gf_library(shards
   storage/log/heat.c
   storage/log/joint_commit.c
   storage/log/loading.c
-  storage/log/loading_fiber.c
   storage/log/move.c
   storage/log/move_copy.c
   storage/log/open_joints.c

@@ -8,21 +8,23 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/error.h"
+#include "core/fiber.h"
 #include "core/log.h"
 #include "core/reserve.h"
+#include "raft/hold.h"
 #include "raft/journal.h"
 #include "raft/replicas.h"
 #include "shards/server.h"
 #include "shards/storage/log/ahead.h"
 #include "shards/storage/log/compact.h"
 #include "shards/storage/log/datadir.h"
-#include "shards/storage/log/loading_fiber.h"
 #include "shards/storage/log/move.h"
 #include "shards/storage/log/move_copy.h"
 #include "shards/storage/log/partial.h"
 #include "shards/storage/log/progress.h"
 #include "shards/storage/log/record.h"
 #include "shards/storage/log/replay.h"
+#include "shards/storage/log/replay_cold.h"
 #include "shards/storage/log/replay_flat.h"
 #include "shards/storage/log/restored.h"
 #include "shards/storage/log/salvage.h"
@@ -68,36 +70,112 @@ static void give_up_replay(const struct gf_worker *worker)
     gf_durable_give_up(worker, reason);
 }
 
+static bool repartitions(const struct gf_server *server)
+{
+    return server->datadir.partitions != server->router.partitions_count;
+}
+
+static bool entry_run(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry)
+{
+    if (repartitions(worker->server))
+        return gf_replay_flat(worker, entry); /* each key has a new partition */
+    return gf_replay_entry(worker, partition, entry);
+}
+
+/* With cold-size, entries run on a fiber, so that they can wait for values on disk (replay_cold.h).
+ * The journal is held meanwhile. gf_replay.pace owns this, and never pauses. */
+struct loader {
+    struct gf_worker *worker;
+    struct gf_replay_fiber replay;
+    struct gf_fibers fibers;
+    struct gf_fiber *fiber; /* NULL: no entry has begun */
+    struct gf_op wake;
+    uint16_t partition;
+    struct gf_bytes entry;
+    bool has_failed;
+};
+
+static void loader_main(void *context)
+{
+    struct loader *loader = context;
+
+    loader->has_failed = !entry_run(loader->worker, loader->partition, loader->entry);
+}
+
+static void loader_woken(struct gf_op *op, int result)
+{
+    struct loader *loader = gf_container(op, struct loader, wake);
+
+    (void)result; /* always GF_OK */
+    if (!gf_fiber_enter(&loader->fibers, loader->fiber))
+        return;
+    loader->fiber = NULL;
+    gf_journal_hold(loader->worker->durable.journal, false);
+    if (loader->has_failed)
+        give_up_replay(loader->worker);
+}
+
+static struct loader *loader_of(struct gf_worker *worker)
+{
+    struct loader *loader;
+
+    if (worker->replay.pace)
+        return gf_container(worker->replay.pace, struct loader, replay.pace);
+    loader = gf_alloc(GF_MEMORY_OTHER, sizeof(*loader));
+    *loader = (struct loader){.worker = worker,
+                              .replay = {.stack = &loader->fiber, .wake = &loader->wake},
+                              .wake.done = loader_woken};
+    gf_fibers_init(&loader->fibers);
+    worker->replay.pace = &loader->replay.pace;
+    return loader;
+}
+
+static void loader_run(struct loader *loader, uint16_t partition, struct gf_bytes entry)
+{
+    GF_ASSERT(!loader->fiber);
+    loader->partition = partition;
+    loader->entry = entry;
+    if (!gf_fiber_start(&loader->fibers, loader_main, loader, &loader->fiber))
+        loader_main(loader); /* without waits */
+    if (loader->fiber)
+        gf_journal_hold(loader->worker->durable.journal, true);
+    else if (loader->has_failed)
+        give_up_replay(loader->worker);
+}
+
+static void loader_stop(struct gf_worker *worker)
+{
+    struct loader *loader;
+
+    if (!worker->replay.pace)
+        return;
+    loader = loader_of(worker);
+    GF_ASSERT(!loader->fiber);
+    gf_fibers_deinit(&loader->fibers);
+    gf_free(GF_MEMORY_OTHER, loader);
+    worker->replay.pace = NULL;
+}
+
+/* In a flat log, a whole rewrite follows a cut in any case. */
 static void loading_apply(struct gf_journal_owner *owner, uint16_t group, struct gf_bytes entry,
                           bool cut)
 {
     struct gf_worker *worker = worker_of(owner);
+    bool is_flat = repartitions(worker->server);
 
-    if (worker->server->router.owners[group] != worker->core->id)
+    if (!is_flat && worker->server->router.owners[group] != worker->core->id)
         return; /* another core reads it for itself */
-    if (cut)
+    if (!is_flat && cut)
         gf_replay_cut(worker, group);
-    gf_loading_fiber_run(worker,
-                         (struct gf_loading_entry){gf_replay_entry, give_up_replay, group, entry});
+    if (worker->cold)
+        loader_run(loader_of(worker), group, entry);
+    else if (!entry_run(worker, group, entry))
+        give_up_replay(worker);
 }
 
 static void loading_restarted(struct gf_journal_owner *owner, uint16_t group)
 {
     gf_replay_restarted(worker_of(owner), group);
-}
-
-static bool flat_run(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry)
-{
-    (void)partition; /* each key has a new one */
-    return gf_replay_flat(worker, entry);
-}
-
-static void loading_apply_flat(struct gf_journal_owner *owner, uint16_t group,
-                               struct gf_bytes entry, bool cut)
-{
-    (void)cut; /* a whole rewrite follows in any case */
-    gf_loading_fiber_run(worker_of(owner),
-                         (struct gf_loading_entry){flat_run, give_up_replay, group, entry});
 }
 
 /* The partitions of a former core. Returns how many; ret_groups has room for all that there are. */
@@ -295,7 +373,7 @@ static void loading_opened(struct gf_journal_owner *owner, int error, const char
     struct gf_worker *worker = worker_of(owner);
     struct gf_loading *loading = &worker->loading;
 
-    gf_loading_fiber_stop(worker);
+    loader_stop(worker);
     loading->told = true;
     if (loading->left)
         return;
@@ -400,7 +478,6 @@ void gf_loading_start(struct gf_worker *worker)
 {
     struct gf_loading *loading = &worker->loading;
     const struct gf_server *server = worker->server;
-    bool repartitions = server->datadir.partitions != server->router.partitions_count;
 
     worker->attention |= GF_ATTENTION_LOADING;
     if (!server->datadir.is_new)
@@ -409,8 +486,8 @@ void gf_loading_start(struct gf_worker *worker)
         gf_move_copy_start(worker);
         return;
     }
-    worker->durable.owner.apply = repartitions ? loading_apply_flat : loading_apply;
-    worker->durable.owner.restarted = repartitions ? NULL : loading_restarted;
+    worker->durable.owner.apply = loading_apply;
+    worker->durable.owner.restarted = repartitions(server) ? NULL : loading_restarted;
     worker->durable.owner.opened = loading_opened;
     loading->next.done = loading_next;
     loading->meet.fired = loading_meet;
