@@ -1,6 +1,7 @@
 /* Frees a joint commit, and remembers those that are complete. See joint_commit.h. */
 #include "shards/storage/log/joint_commit.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/alloc.h"
@@ -16,6 +17,25 @@ void gf_joint_deinit(struct gf_joint *joint)
     gf_staged_entries_free(joint->staged);
     gf_free(GF_MEMORY_LOG, joint->partitions);
     *joint = (struct gf_joint){0};
+}
+
+int gf_joint_number_compare(const void *a, const void *b)
+{
+    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+
+    return (left > right) - (left < right);
+}
+
+uint32_t gf_joint_numbers_sort(uint64_t *numbers, uint32_t count)
+{
+    uint32_t kept = 0;
+
+    qsort(numbers, count, sizeof(*numbers), gf_joint_number_compare);
+    for (uint32_t i = 0; i < count; i++) {
+        if (kept == 0 || numbers[i] != numbers[kept - 1])
+            numbers[kept++] = numbers[i];
+    }
+    return kept;
 }
 
 void gf_joints_add(struct gf_buf *joints, uint64_t number)

@@ -45,6 +45,10 @@ struct gf_joint {
 
 void gf_joint_deinit(struct gf_joint *joint);
 
+/* gf_joint_numbers_sort - ascending, with one of each in the front. Returns how many those are. */
+uint32_t gf_joint_numbers_sort(uint64_t *numbers, uint32_t count);
+int gf_joint_number_compare(const void *a, const void *b);
+
 /* On a single node: the numbers of the latest joints that are known to count. */
 #define GF_JOINTS_KEPT (1u << 15) /* many more than can be under way */
 

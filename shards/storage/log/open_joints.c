@@ -1,7 +1,7 @@
 /* Tracks a leader's joints from their parts to their committed DONEs. See open_joints.h. */
 #include "shards/storage/log/open_joints.h"
 
-#include <stdlib.h>
+#include <string.h>
 
 #include "core/alloc.h"
 #include "core/assert.h"
@@ -158,34 +158,14 @@ void gf_open_joints_decide(struct gf_worker *worker, const struct gf_joint *join
         shares_close(worker, &open->settle);
 }
 
-static int number_compare(const void *a, const void *b)
-{
-    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
-
-    return (left > right) - (left < right);
-}
-
-/* Sorts the numbers, and keeps one of each in the front. Returns how many those are. */
-static uint32_t repeats_drop(uint64_t *numbers, uint32_t count)
-{
-    uint32_t kept = 0;
-
-    qsort(numbers, count, sizeof(*numbers), number_compare);
-    for (uint32_t i = 0; i < count; i++) {
-        if (kept == 0 || numbers[i] != numbers[kept - 1])
-            numbers[kept++] = numbers[i];
-    }
-    return kept;
-}
-
 /* A follower adds restated outcomes to those that it has. If it restated them all as the next
  * leader, they would double with each rewrite that follows a change of leader. */
 static void outcomes_thin(struct gf_outcomes *outcomes)
 {
     uint64_t *young = outcomes->numbers + outcomes->old_count;
-    uint32_t young_count = repeats_drop(young, outcomes->count - outcomes->old_count);
+    uint32_t young_count = gf_joint_numbers_sort(young, outcomes->count - outcomes->old_count);
 
-    outcomes->old_count = repeats_drop(outcomes->numbers, outcomes->old_count);
+    outcomes->old_count = gf_joint_numbers_sort(outcomes->numbers, outcomes->old_count);
     memmove(outcomes->numbers + outcomes->old_count, young, young_count * sizeof(*young));
     outcomes->count = outcomes->old_count + young_count;
 }

@@ -8,6 +8,7 @@
 
 #include "core/alloc.h"
 #include "raft/replicas.h"
+#include "shards/storage/log/joint_commit.h"
 #include "shards/storage/log/replay_joint.h"
 #include "shards/worker.h"
 
@@ -29,13 +30,6 @@ struct gf_verdicts {
     struct listing listings[]; /* by core */
 };
 
-static int number_compare(const void *a, const void *b)
-{
-    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
-
-    return (left > right) - (left < right);
-}
-
 /* NULL: that joint is not listed. */
 static struct evidence *evidence_of(const struct listing *listing, uint64_t number)
 {
@@ -43,7 +37,8 @@ static struct evidence *evidence_of(const struct listing *listing, uint64_t numb
 
     if (listing->count == 0)
         return NULL;
-    found = bsearch(&number, listing->numbers, listing->count, sizeof(number), number_compare);
+    found =
+        bsearch(&number, listing->numbers, listing->count, sizeof(number), gf_joint_number_compare);
     return found ? &listing->evidence[found - listing->numbers] : NULL;
 }
 
@@ -93,11 +88,7 @@ void gf_verdicts_list(struct gf_worker *worker, struct gf_verdicts *verdicts)
     listing->numbers = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*listing->numbers));
     for (size_t i = 0; (part = part_next(worker, part)); i++)
         listing->numbers[i] = part->number;
-    qsort(listing->numbers, count, sizeof(*listing->numbers), number_compare);
-    for (size_t i = 0; i < count; i++) {
-        if (i == 0 || listing->numbers[i] != listing->numbers[i - 1])
-            listing->numbers[listing->count++] = listing->numbers[i];
-    }
+    listing->count = gf_joint_numbers_sort(listing->numbers, (uint32_t)count);
     listing->evidence = gf_alloc_zero(GF_MEMORY_OTHER, listing->count * sizeof(*listing->evidence));
 }
 
