@@ -10,19 +10,6 @@
 #include "shards/base/users/history.h"
 #include "shards/base/users/table.h"
 
-static struct gf_bytes name_of(struct gf_bytes entry)
-{
-    return gf_text_cut(&entry, ' ');
-}
-
-static struct gf_bytes rules_of(struct gf_bytes entry)
-{
-    (void)gf_text_cut(&entry, ' ');
-    if (gf_text_take(&entry, "@"))
-        (void)gf_text_cut(&entry, ' ');
-    return entry;
-}
-
 static void line_add(struct gf_buf *baseline, struct gf_bytes name, uint64_t digest)
 {
     gf_text_format(baseline, "%s%.*s %" PRIx64 "\n", baseline->size == 0 ? "\n" : "",
@@ -34,10 +21,11 @@ void gf_baseline_add_users(struct gf_buf *baseline, struct gf_bytes entries)
 {
     while (entries.size > 0) {
         struct gf_bytes entry = gf_text_cut(&entries, '\t');
-        struct gf_bytes rules = rules_of(entry);
+        struct gf_bytes rules = gf_users_entry_rules(entry);
 
-        if (!gf_bytes_equal(rules, rules_of(gf_users_entry_find(NULL, name_of(entry)))))
-            line_add(baseline, name_of(entry), gf_hash64(rules.data, rules.size, 0));
+        if (!gf_bytes_equal(
+                rules, gf_users_entry_rules(gf_users_entry_find(NULL, gf_users_entry_name(entry)))))
+            line_add(baseline, gf_users_entry_name(entry), gf_hash64(rules.data, rules.size, 0));
     }
 }
 
@@ -113,12 +101,13 @@ void gf_baseline_compare(struct gf_bytes baseline, const struct gf_settings *own
         if (!is_new(baseline, &line) || is_taken(baseline, logged, gf_history_mark_of(entry)))
             continue;
         entry_add(&ret_edits->users, entry);
-        if (gf_bytes_equal(name_of(entry), GF_BYTES("default")) && needs_option_back(own, logged))
+        if (gf_bytes_equal(gf_users_entry_name(entry), GF_BYTES("default")) &&
+            needs_option_back(own, logged))
             ret_edits->has_passwords = true;
     }
     (void)gf_users_update(&users, own); /* they always include `default` */
     for (struct gf_bytes rest = baseline; rest.size > 0;) {
-        struct gf_bytes name = name_of(gf_text_cut(&rest, '\n'));
+        struct gf_bytes name = gf_users_entry_name(gf_text_cut(&rest, '\n'));
 
         if (name.size > 0 && !gf_users_find(&users, name) &&
             !is_taken(baseline, logged, gf_history_mark_of(name)))
@@ -132,13 +121,14 @@ void gf_baseline_compare(struct gf_bytes baseline, const struct gf_settings *own
 /* A user that exists keeps its id. */
 static void entry_apply(struct gf_rope **users, struct gf_bytes entry)
 {
-    struct gf_bytes rules = rules_of(entry), name = name_of(entry);
+    struct gf_bytes rules = gf_users_entry_rules(entry), name = gf_users_entry_name(entry);
     struct gf_rope_line old = {.text = gf_users_entry_find(NULL, name)};
     bool exists = gf_rope_find(*users, 0, name, &old);
     struct gf_buf next = {0};
 
     if (rules.size > 0) {
-        gf_buf_add(&next, gf_text_head(old.text, old.text.size - rules_of(old.text).size));
+        gf_buf_add(&next,
+                   gf_text_head(old.text, old.text.size - gf_users_entry_rules(old.text).size));
         entry_add(&next, old.text.size > 0 ? rules : entry);
     }
     if (exists)

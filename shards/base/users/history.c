@@ -47,11 +47,7 @@ static struct gf_history_mark mark_make(struct gf_bytes name, struct gf_bytes ru
 
 struct gf_history_mark gf_history_mark_of(struct gf_bytes entry)
 {
-    struct gf_bytes name = gf_text_cut(&entry, ' ');
-
-    if (gf_text_take(&entry, "@"))
-        (void)gf_text_cut(&entry, ' ');
-    return mark_make(name, entry, 0);
+    return mark_make(gf_users_entry_name(entry), gf_users_entry_rules(entry), 0);
 }
 
 struct gf_history_mark gf_history_mark_of_passwords(const struct gf_settings *settings)

@@ -14,9 +14,17 @@
 
 /* ---- entries --------------------------------------------------------------------------------- */
 
-static struct gf_bytes entry_name(struct gf_bytes entry)
+struct gf_bytes gf_users_entry_name(struct gf_bytes entry)
 {
     return gf_text_cut(&entry, ' ');
+}
+
+struct gf_bytes gf_users_entry_rules(struct gf_bytes entry)
+{
+    (void)gf_text_cut(&entry, ' ');
+    if (gf_text_take(&entry, "@"))
+        (void)gf_text_cut(&entry, ' ');
+    return entry;
 }
 
 struct gf_bytes gf_users_entry_find(const struct gf_settings *settings, struct gf_bytes name)
@@ -197,7 +205,7 @@ static void user_remove(struct gf_users *users, struct gf_user *user)
 static void user_follow(void *context, struct gf_bytes entry)
 {
     struct gf_users *users = context;
-    struct gf_bytes name = entry_name(entry);
+    struct gf_bytes name = gf_users_entry_name(entry);
     struct gf_user *user = gf_users_find(users, name);
     struct gf_rope_line line = {0};
     uint64_t digest;

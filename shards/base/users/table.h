@@ -45,6 +45,10 @@ void gf_users_format(const struct gf_users *users, const char *before, const cha
 /* gf_users_entry_find - empty: there is none. `settings` may be NULL, for no entries. */
 struct gf_bytes gf_users_entry_find(const struct gf_settings *settings, struct gf_bytes name);
 
+/* gf_users_entry_name, gf_users_entry_rules - the parts before and behind its id. */
+struct gf_bytes gf_users_entry_name(struct gf_bytes entry);
+struct gf_bytes gf_users_entry_rules(struct gf_bytes entry);
+
 /* gf_users_entry_parse - gives a new user. That of a damaged entry is off, and has no rights. */
 struct gf_user *gf_users_entry_parse(struct gf_bytes entry);
 void gf_users_entry_format(const struct gf_user *user, struct gf_buf *out);
