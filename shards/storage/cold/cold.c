@@ -235,8 +235,7 @@ int gf_cold_open(struct gf_worker *worker, char *why, size_t why_size)
     }
     cold->file.store.size_min = settings->cold_eager ? 0 : VALUE_SIZE_MIN;
     cold->work.done = cold_work_done;
-    cold->fetched =
-        (struct gf_cold_read **)gf_alloc_zero(GF_MEMORY_OTHER, GF_COLD_BUCKETS * sizeof(void *));
+    cold->fetched.never_shrinks = true;
     gf_list_init(&cold->queues[0]);
     gf_list_init(&cold->queues[1]);
     gf_list_init(&cold->offers);
@@ -275,7 +274,7 @@ void gf_cold_close(struct gf_worker *worker)
     gf_cold_file_close(&cold->file);
     gf_buf_deinit(&cold->payload);
     gf_free(GF_MEMORY_BUFFERS, cold->cleaner.read.data);
-    gf_free(GF_MEMORY_OTHER, (void *)cold->fetched);
+    gf_name_table_deinit(&cold->fetched);
     gf_free(GF_MEMORY_OTHER, cold);
     worker->heap->stubs = NULL;
     worker->cold = NULL;

@@ -104,29 +104,23 @@ static void read_finish(struct gf_cold_read *read, int result, bool has_blocked)
 
 /* ---- the table of fetched records ------------------------------------------------------------ */
 
-static struct gf_cold_read **bucket_of(const struct gf_cold *cold, uint64_t place)
+/* No two places have the same hash, because each step of the mixer can be undone. */
+static uint64_t place_hash(uint64_t place)
 {
-    return &cold->fetched[gf_random_next(&place) % GF_COLD_BUCKETS];
+    return gf_random_next(&place);
 }
 
 static void fetched_add(struct gf_cold_read *read)
 {
-    struct gf_cold_read **bucket = bucket_of(read->cold, read->place);
-
     gf_cold_file_lock(&read->cold->file);
-    read->next_in_bucket = *bucket;
-    *bucket = read;
+    gf_name_table_add(&read->cold->fetched, &read->named, place_hash(read->place));
     gf_cold_file_unlock(&read->cold->file);
 }
 
 static void fetched_remove(struct gf_cold_read *read)
 {
-    struct gf_cold_read **at = bucket_of(read->cold, read->place);
-
     gf_cold_file_lock(&read->cold->file);
-    while (*at != read)
-        at = &(*at)->next_in_bucket;
-    *at = read->next_in_bucket;
+    gf_name_table_remove(&read->cold->fetched, &read->named);
     gf_cold_file_unlock(&read->cold->file);
 }
 
@@ -136,8 +130,7 @@ static struct gf_cold_read *fetched_find(const struct gf_cold *cold, uint64_t pl
     struct gf_cold_read *read;
 
     gf_cold_file_lock(&cold->file);
-    for (read = *bucket_of(cold, place); read && read->place != place;)
-        read = read->next_in_bucket;
+    read = (struct gf_cold_read *)gf_name_table_find(&cold->fetched, place_hash(place));
     if (read)
         read->references += acquires;
     gf_cold_file_unlock(&cold->file);

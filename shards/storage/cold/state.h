@@ -3,6 +3,7 @@
 
 #include "modules/key_batch.h"
 #include "modules/keyspace/evict.h"
+#include "shards/base/partitions/name_table.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/cold/fetch.h"
 #include "shards/storage/cold/file.h"
@@ -10,10 +11,10 @@
 
 /* A record that has been read, or is about to be. It pins its place. */
 struct gf_cold_read {
-    struct gf_link link; /* a queue of reads; later gf_cold.guests */
+    struct gf_named named; /* first; in gf_cold.fetched, once it is read */
+    struct gf_link link;   /* a queue of reads; later gf_cold.guests */
     struct gf_cold_read *next_in_fetch;
-    struct gf_cold_read *next_in_bucket; /* of gf_cold.fetched, once it is read */
-    struct gf_fetch *fetch;              /* or NULL */
+    struct gf_fetch *fetch; /* or NULL */
     struct gf_cold *cold;
     uint64_t place;
     uint32_t references;            /* under the lock */
@@ -79,14 +80,12 @@ struct gf_cold {
     struct gf_buf payload;   /* of the value that goes out */
 
     /* Under the file's lock. */
-    struct gf_cold_read **fetched; /* buckets by place; owned */
+    struct gf_name_table fetched;  /* by place */
     struct gf_list guests;         /* records whose values are in memory for one use */
     uint64_t guests_in;            /* how often one was added to that list */
     uint64_t stay_idle_ms;         /* a value stays if it is used again within this time */
     struct gf_cold_figures counts; /* those that only grow */
 };
-
-#define GF_COLD_BUCKETS 4096u
 
 /* ---- cold.c ---- */
 
