@@ -50,7 +50,7 @@ enum entry_step {
     STEP_DIGEST,
 };
 
-/* Of the steps that share a writer. */
+/* Of the steps that are written and read like some other. */
 static const uint8_t steps_by_result[] = {
     [GF_ENTRY_DONE] = STEP_DONE,   [GF_ENTRY_ABORT] = STEP_ABORT, [GF_ENTRY_FORGET] = STEP_FORGET,
     [GF_ENTRY_EPOCH] = STEP_EPOCH, [GF_ENTRY_SAFE] = STEP_SAFE,   [GF_ENTRY_VOID] = STEP_VOID,
@@ -567,22 +567,13 @@ static void load_joint(struct gf_entry_reader *reader)
     joint->entry = gf_load_bytes(loader);
 }
 
-static enum gf_entry_result load_outcome(struct gf_entry_reader *reader, enum gf_entry_result what)
+/* Of a step in steps_by_result that has just been read. */
+static enum gf_entry_result result_of(const struct gf_loader *loader, enum entry_step step)
 {
-    reader->joint.number = load_fixed(&reader->loader);
-    return gf_loader_ok(&reader->loader) ? what : GF_ENTRY_DAMAGED;
-}
+    const uint8_t *found = memchr(steps_by_result, step, sizeof(steps_by_result));
 
-static enum gf_entry_result load_epoch(struct gf_entry_reader *reader, enum gf_entry_result what)
-{
-    reader->epoch = gf_load_u64(&reader->loader);
-    return gf_loader_ok(&reader->loader) ? what : GF_ENTRY_DAMAGED;
-}
-
-static enum gf_entry_result load_bytes(struct gf_entry_reader *reader, enum gf_entry_result what)
-{
-    reader->value.bytes = gf_load_bytes(&reader->loader);
-    return gf_loader_ok(&reader->loader) ? what : GF_ENTRY_DAMAGED;
+    return gf_loader_ok(loader) ? (enum gf_entry_result)(found - steps_by_result)
+                                : GF_ENTRY_DAMAGED;
 }
 
 /* What follows is read from the block, up to its end. */
@@ -674,22 +665,20 @@ enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
             load_joint(reader);
             return gf_loader_ok(loader) ? GF_ENTRY_JOINT : GF_ENTRY_DAMAGED;
         case STEP_DONE:
-            return load_outcome(reader, GF_ENTRY_DONE);
         case STEP_ABORT:
-            return load_outcome(reader, GF_ENTRY_ABORT);
         case STEP_FORGET:
-            return load_outcome(reader, GF_ENTRY_FORGET);
+            reader->joint.number = load_fixed(loader);
+            return result_of(loader, step);
+        case STEP_EPOCH:
+        case STEP_SAFE:
+        case STEP_VOID:
         case STEP_CLOCK:
-            return load_epoch(reader, GF_ENTRY_CLOCK);
+            reader->epoch = gf_load_u64(loader);
+            return result_of(loader, step);
         case STEP_USED:
         case STEP_DIGEST:
-            return load_bytes(reader, step == STEP_USED ? GF_ENTRY_USED : GF_ENTRY_DIGEST);
-        case STEP_EPOCH:
-            return load_epoch(reader, GF_ENTRY_EPOCH);
-        case STEP_SAFE:
-            return load_epoch(reader, GF_ENTRY_SAFE);
-        case STEP_VOID:
-            return load_epoch(reader, GF_ENTRY_VOID);
+            reader->value.bytes = gf_load_bytes(loader);
+            return result_of(loader, step);
         case STEP_ANEW:
             return GF_ENTRY_ANEW;
         case STEP_WALKED:
