@@ -154,20 +154,16 @@ static void assert_rewritten(const struct gf_settings *settings, struct gf_bytes
 {
     struct one_file file = {.driver = {.ops = &one_file_ops}};
     struct gf_settings again;
-    struct gf_bytes once;
-    struct gf_bytes twice;
-    char *text_once = gf_settings_rewrite(settings, &file.driver, old, &once.size);
-    char *text_twice;
+    struct gf_buf once = gf_settings_rewrite(settings, &file.driver, old);
+    struct gf_buf twice;
 
-    once.data = text_once;
-    GF_ASSERT(load_file(once, &again) == GF_OK);
+    GF_ASSERT(load_file(gf_buf_bytes(&once), &again) == GF_OK);
     assert_same(settings, &again);
-    text_twice = gf_settings_rewrite(&again, &file.driver, once, &twice.size);
-    twice.data = text_twice;
-    GF_ASSERT(gf_bytes_equal(once, twice));
+    twice = gf_settings_rewrite(&again, &file.driver, gf_buf_bytes(&once));
+    GF_ASSERT(gf_bytes_equal(gf_buf_bytes(&once), gf_buf_bytes(&twice)));
     gf_settings_deinit(&again);
-    gf_free(GF_MEMORY_OTHER, text_once);
-    gf_free(GF_MEMORY_OTHER, text_twice);
+    gf_buf_deinit(&once);
+    gf_buf_deinit(&twice);
 }
 
 /* The line as it is decoded has the same words, and it can be extended. */

@@ -562,20 +562,18 @@ static int rewrite_file(struct gf_worker *worker, const struct gf_settings *sett
 {
     struct gf_driver *driver = worker->core->driver;
     const char *path = worker->server->config_path;
-    struct gf_bytes content;
+    struct gf_buf content;
     char *old = NULL;
     size_t old_size = 0;
-    char *text;
     int error = driver->ops->file_read(driver, path, &old, &old_size);
 
     /* Removed meanwhile: then it is written anew. */
     if (error != GF_OK && error != GF_ENOENT)
         return error;
-    text = gf_settings_rewrite(settings, driver, (struct gf_bytes){.data = old, .size = old_size},
-                               &content.size);
-    content.data = text;
-    error = driver->ops->file_replace(driver, path, content);
-    gf_free(GF_MEMORY_OTHER, text);
+    content =
+        gf_settings_rewrite(settings, driver, (struct gf_bytes){.data = old, .size = old_size});
+    error = driver->ops->file_replace(driver, path, gf_buf_bytes(&content));
+    gf_buf_deinit(&content);
     gf_free(GF_MEMORY_OTHER, old);
     return error;
 }

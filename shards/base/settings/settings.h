@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "core/buf.h"
 #include "core/driver.h"
 #include "core/log.h"
 #include "core/option.h"
@@ -197,7 +198,7 @@ bool gf_settings_differ(const struct gf_settings *settings, const struct gf_sett
  *
  * old       the content now; may be empty
  * driver    reads the files that it includes
- * Returns   gf_alloc'd (OTHER); its size in ret_size
+ * Returns   a buffer that the caller frees
  */
-char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *driver,
-                          struct gf_bytes old, size_t *ret_size);
+struct gf_buf gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *driver,
+                                  struct gf_bytes old);

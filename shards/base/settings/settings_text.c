@@ -151,8 +151,8 @@ static void append_missing(struct gf_buf *buf, const struct gf_settings *setting
     gf_settings_deinit(&said);
 }
 
-char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *driver,
-                          struct gf_bytes old, size_t *ret_size)
+struct gf_buf gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *driver,
+                                  struct gf_bytes old)
 {
     struct gf_buf buf = {0};
     size_t count;
@@ -184,12 +184,5 @@ char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *
     gf_free(GF_MEMORY_OTHER, seen);
     gf_settings_deinit(&said);
     append_missing(&buf, settings, driver);
-
-    char *text = gf_alloc(GF_MEMORY_OTHER, buf.size);
-
-    if (buf.size > 0)
-        memcpy(text, buf.data, buf.size);
-    *ret_size = buf.size;
-    gf_buf_deinit(&buf);
-    return text;
+    return buf;
 }

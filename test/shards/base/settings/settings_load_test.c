@@ -8,6 +8,7 @@
 #include "core/alloc.h"
 #include "core/buf.h"
 #include "core/error.h"
+#include "core/text.h"
 
 #define WORDS_MAX 6
 /* The SHA-256 of "sesame". */
@@ -258,12 +259,11 @@ Test(settings_load, the_default_user_may_have_the_password)
 
 static void expect_rewritten(const char *after)
 {
-    size_t size;
-    char *text = gf_settings_rewrite(&settings, &files, gf_bytes_of(content), &size);
+    struct gf_buf text = gf_settings_rewrite(&settings, &files, gf_bytes_of(content));
 
-    cr_expect(gf_bytes_equal((struct gf_bytes){.data = text, .size = size}, gf_bytes_of(after)),
-              "got: %.*s", (int)size, text);
-    gf_free(GF_MEMORY_OTHER, text);
+    cr_expect(gf_bytes_equal(gf_buf_bytes(&text), gf_bytes_of(after)), "got: %.*s", (int)text.size,
+              gf_buf_bytes(&text).data);
+    gf_buf_deinit(&text);
 }
 
 /* The hash of the old password would stop the next start. */

@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "core/error.h"
+#include "core/text.h"
 
 static struct gf_settings settings;
 static char why[512];
@@ -53,13 +54,11 @@ static void refuse(const char *name, const char *value, const char *expected)
 
 static void expect_rewritten(const char *before, const char *after)
 {
-    size_t size;
-    char *text = gf_settings_rewrite(&settings, NULL, gf_bytes_of(before), &size);
+    struct gf_buf text = gf_settings_rewrite(&settings, NULL, gf_bytes_of(before));
 
-    cr_expect_eq(size, strlen(after));
-    cr_expect_arr_eq(text, after, size < strlen(after) ? size : strlen(after), "got: %.*s",
-                     (int)size, text);
-    gf_free(GF_MEMORY_OTHER, text);
+    cr_expect(gf_bytes_equal(gf_buf_bytes(&text), gf_bytes_of(after)), "got: %.*s", (int)text.size,
+              gf_buf_bytes(&text).data);
+    gf_buf_deinit(&text);
 }
 
 Test(settings, defaults_satisfy_the_checks)
@@ -258,16 +257,15 @@ Test(settings, rewrite_is_read_back_as_it_was)
     const char *const passwords[] = {"", " ", "a\"b", "it's", "a \\\" b", "\\x41", "#", "\t\v"};
 
     for (size_t i = 0; i < GF_COUNT(passwords); i++) {
-        struct gf_bytes text;
-        char *data;
+        struct gf_buf text;
 
         set("requirepass", passwords[i]);
-        data = gf_settings_rewrite(&settings, NULL, GF_BYTES("requirepass x\n"), &text.size);
-        text.data = data;
+        text = gf_settings_rewrite(&settings, NULL, GF_BYTES("requirepass x\n"));
         set("requirepass", "another");
-        cr_expect_eq(gf_settings_read(&settings, NULL, text), GF_OK, "%s", data);
+        cr_expect_eq(gf_settings_read(&settings, NULL, gf_buf_bytes(&text)), GF_OK, "%.*s",
+                     (int)text.size, text.data);
         expect_value("requirepass", passwords[i]);
-        gf_free(GF_MEMORY_OTHER, data);
+        gf_buf_deinit(&text);
     }
 }
 
