@@ -170,6 +170,13 @@ static inline bool gf_op_is_deferred(const struct gf_op *op)
     return !gf_link_is_free(&op->link);
 }
 
+/* gf_core_defer_once - an op that is deferred already keeps its place. */
+static inline void gf_core_defer_once(struct gf_core *core, enum gf_phase phase, struct gf_op *op)
+{
+    if (!gf_op_is_deferred(op))
+        gf_core_defer(core, phase, op);
+}
+
 /* gf_core_defer_cancel - forget a deferred op; not deferred is fine. */
 void gf_core_defer_cancel(struct gf_core *core, struct gf_op *op);
 

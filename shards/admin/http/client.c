@@ -40,8 +40,7 @@ struct client {
 
 static void client_wake(struct client *client)
 {
-    if (!gf_op_is_deferred(&client->wake))
-        gf_core_defer(client->bridge.core, GF_PHASE_WORK, &client->wake);
+    gf_core_defer_once(client->bridge.core, GF_PHASE_WORK, &client->wake);
 }
 
 /* patience_s: 0 is for ever. */

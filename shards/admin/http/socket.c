@@ -13,8 +13,7 @@ static struct gf_driver *driver_of(const struct gf_http_socket *socket)
 
 static void owner_wake(struct gf_http_socket *socket)
 {
-    if (!gf_op_is_deferred(socket->wake))
-        gf_core_defer(socket->worker->core, GF_PHASE_WORK, socket->wake);
+    gf_core_defer_once(socket->worker->core, GF_PHASE_WORK, socket->wake);
 }
 
 /* ---- receiving ------------------------------------------------------------------------------- */

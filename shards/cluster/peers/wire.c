@@ -111,8 +111,7 @@ static void wire_wake(struct gf_lane_owner *output)
 {
     struct gf_wire *wire = gf_container(output, struct gf_wire, output);
 
-    if (!gf_op_is_deferred(&wire->flush))
-        gf_core_defer(wire->peers->core, GF_PHASE_LAST, &wire->flush);
+    gf_core_defer_once(wire->peers->core, GF_PHASE_LAST, &wire->flush);
 }
 
 struct gf_chain *gf_wire_out(struct gf_wire *wire)

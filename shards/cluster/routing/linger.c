@@ -10,8 +10,7 @@
 
 void gf_linger_end(struct gf_linger *linger)
 {
-    if (!gf_op_is_deferred(&linger->leave))
-        gf_core_defer(linger->worker->core, GF_PHASE_WORK, &linger->leave);
+    gf_core_defer_once(linger->worker->core, GF_PHASE_WORK, &linger->leave);
 }
 
 static void timer_fired(struct gf_timer *timer)

@@ -226,8 +226,7 @@ struct gf_chain *gf_circuit_out(struct gf_circuit *circuit)
     struct gf_relay *relay = circuit->relay;
 
     gf_relay_offer(relay, &circuit->sender);
-    if (!gf_op_is_deferred(&relay->pump))
-        gf_core_defer(relay->worker->core, GF_PHASE_SEND, &relay->pump);
+    gf_core_defer_once(relay->worker->core, GF_PHASE_SEND, &relay->pump);
     return &circuit->out;
 }
 

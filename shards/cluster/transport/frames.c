@@ -70,8 +70,7 @@ static struct gf_chain *relay_out(struct gf_relay *relay)
 {
     if (!relay->is_loop)
         return relay->wire ? gf_wire_out(relay->wire) : NULL;
-    if (!gf_op_is_deferred(&relay->deliver))
-        gf_core_defer(relay->worker->core, GF_PHASE_WORK, &relay->deliver);
+    gf_core_defer_once(relay->worker->core, GF_PHASE_WORK, &relay->deliver);
     return &relay->looped;
 }
 

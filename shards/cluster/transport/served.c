@@ -45,8 +45,7 @@ static struct gf_served *served_of(struct gf_driver *driver)
 
 static void complete_soon(struct gf_served *served)
 {
-    if (!gf_op_is_deferred(&served->complete))
-        gf_core_defer(served->core, GF_PHASE_LAST, &served->complete);
+    gf_core_defer_once(served->core, GF_PHASE_LAST, &served->complete);
 }
 
 static void complete_done(struct gf_op *op, int result)

@@ -266,6 +266,5 @@ void gf_conn_flush_later(struct gf_conn *conn)
 {
     if (conn->state != GF_CONN_OPEN && conn->state != GF_CONN_DRAINING)
         return;
-    if (!gf_op_is_deferred(&conn->flush))
-        gf_core_defer(conn->worker->core, GF_PHASE_SEND, &conn->flush);
+    gf_core_defer_once(conn->worker->core, GF_PHASE_SEND, &conn->flush);
 }

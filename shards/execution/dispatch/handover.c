@@ -45,8 +45,7 @@ static bool may_move(const struct gf_conn *conn)
 static void handover_give_up(struct gf_conn *conn)
 {
     conn->moving = false;
-    if (!gf_op_is_deferred(&conn->resume))
-        gf_core_defer(conn->worker->core, GF_PHASE_WORK, &conn->resume);
+    gf_core_defer_once(conn->worker->core, GF_PHASE_WORK, &conn->resume);
 }
 
 /* Sets away_core, if the balance wants the connection on another core. */

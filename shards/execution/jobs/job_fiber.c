@@ -82,8 +82,7 @@ static void long_queue(struct gf_slice *slice)
     struct gf_slicing *slicing = &slice->worker->slicing;
 
     gf_list_push_back(&slicing->waiting, &slice->link);
-    if (!gf_op_is_deferred(&slicing->op))
-        gf_core_defer(slice->worker->core, GF_PHASE_WORK, &slicing->op);
+    gf_core_defer_once(slice->worker->core, GF_PHASE_WORK, &slicing->op);
 }
 
 /* In each turn, the one that has waited longest gets a slice. */

@@ -130,8 +130,7 @@ static void monitors_deliver(struct gf_worker *worker, const struct gf_chain *li
 
 static void monitors_flush_later(struct gf_worker *worker)
 {
-    if (!gf_op_is_deferred(&worker->monitors->flush))
-        gf_core_defer(worker->core, GF_PHASE_WORK, &worker->monitors->flush);
+    gf_core_defer_once(worker->core, GF_PHASE_WORK, &worker->monitors->flush);
 }
 
 static void batch_arrive(struct gf_worker *worker, struct gf_message *message)

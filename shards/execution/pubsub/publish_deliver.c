@@ -311,8 +311,7 @@ void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_message *message)
         gf_list_push_back(&pubsub->deliveries.fence, &leg->link);
     else
         gf_list_push_back(&pubsub->deliveries.queue, &leg->link);
-    if (!gf_op_is_deferred(&pubsub->deliveries.drain))
-        gf_core_defer(worker->core, GF_PHASE_WORK, &pubsub->deliveries.drain);
+    gf_core_defer_once(worker->core, GF_PHASE_WORK, &pubsub->deliveries.drain);
 }
 
 /* ---- life ---------------------------------------------------------------------------------- */

@@ -136,6 +136,5 @@ void gf_library_load_start(struct gf_worker *worker, struct gf_library_load *loa
     load->host = (struct gf_lua_host){.pace.pause = load_pause, .log = load_log};
     gf_list_push_back(&catalog->loads, &load->link);
     catalog->load_op.done = loads_turn;
-    if (!gf_op_is_deferred(&catalog->load_op))
-        gf_core_defer(worker->core, GF_PHASE_WORK, &catalog->load_op);
+    gf_core_defer_once(worker->core, GF_PHASE_WORK, &catalog->load_op);
 }

@@ -31,8 +31,7 @@ void gf_task_wake(struct gf_task *task)
 
     if (gf_link_is_free(&task->link))
         gf_list_push_back(task->is_background ? &tasks->background : &tasks->ready, &task->link);
-    if (!gf_op_is_deferred(&tasks->turn))
-        gf_core_defer(task->worker->core, GF_PHASE_WORK, &tasks->turn);
+    gf_core_defer_once(task->worker->core, GF_PHASE_WORK, &tasks->turn);
 }
 
 static void timer_fired(struct gf_timer *timer)

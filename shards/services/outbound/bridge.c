@@ -10,8 +10,7 @@
 
 static void owner_wake(struct gf_bridge *bridge)
 {
-    if (!gf_op_is_deferred(bridge->wake))
-        gf_core_defer(bridge->core, GF_PHASE_WORK, bridge->wake);
+    gf_core_defer_once(bridge->core, GF_PHASE_WORK, bridge->wake);
 }
 
 static void recv_end(struct gf_bridge *bridge, int result)

@@ -99,8 +99,7 @@ static void event_await(struct migration *m)
     uint64_t look_ms = m->order->timeout_ms < LOOK_MS ? m->order->timeout_ms : LOOK_MS;
     uint64_t since_ns = core->now_ns;
 
-    if (!gf_op_is_deferred(&m->drive))
-        gf_core_defer(core, GF_PHASE_WORK, &m->drive);
+    gf_core_defer_once(core, GF_PHASE_WORK, &m->drive);
     gf_timer_start(core, &m->look, look_ms * 1000000u);
     gf_hold_wait(m->hold);
     gf_timer_stop(core, &m->look);

@@ -23,8 +23,7 @@ static struct gf_driver *driver_of(const struct gf_outbound *outbound)
 
 static void owner_wake(struct gf_outbound *outbound)
 {
-    if (!gf_op_is_deferred(outbound->wake))
-        gf_core_defer(outbound->worker->core, GF_PHASE_WORK, outbound->wake);
+    gf_core_defer_once(outbound->worker->core, GF_PHASE_WORK, outbound->wake);
 }
 
 static void state_enter(struct gf_outbound *outbound, enum gf_outbound_state state)

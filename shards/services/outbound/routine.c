@@ -78,8 +78,7 @@ void gf_routines_start(struct gf_routines *routines, struct gf_routine *routine,
 
 void gf_routines_wake(struct gf_routines *routines)
 {
-    if (!gf_op_is_deferred(&routines->wake))
-        gf_core_defer(routines->worker->core, GF_PHASE_WORK, &routines->wake);
+    gf_core_defer_once(routines->worker->core, GF_PHASE_WORK, &routines->wake);
 }
 
 void gf_routines_wait(struct gf_routines *routines)

@@ -10,8 +10,7 @@ bool gf_self_client_is_busy(const struct gf_self_client *client)
 
 static void pump_later(struct gf_self_client *client)
 {
-    if (!gf_op_is_deferred(&client->pump))
-        gf_core_defer(client->bridge.core, GF_PHASE_WORK, &client->pump);
+    gf_core_defer_once(client->bridge.core, GF_PHASE_WORK, &client->pump);
 }
 
 static void pump_done(struct gf_op *op, int result)

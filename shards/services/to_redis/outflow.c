@@ -24,8 +24,7 @@
 
 void gf_outflow_wake(struct gf_outflow *outflow)
 {
-    if (!gf_op_is_deferred(&outflow->wake))
-        gf_core_defer(outflow->worker->core, GF_PHASE_WORK, &outflow->wake);
+    gf_core_defer_once(outflow->worker->core, GF_PHASE_WORK, &outflow->wake);
 }
 
 void gf_outflow_leave(struct gf_outflow *outflow)

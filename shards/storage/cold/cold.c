@@ -58,8 +58,7 @@ struct gf_cold_key gf_cold_key_of(const struct gf_worker *worker, struct gf_byte
 
 void gf_cold_poke(struct gf_cold *cold)
 {
-    if (!gf_op_is_deferred(&cold->work))
-        gf_core_defer(cold->worker->core, GF_PHASE_WORK, &cold->work);
+    gf_core_defer_once(cold->worker->core, GF_PHASE_WORK, &cold->work);
 }
 
 static void cold_work_done(struct gf_op *op, int result)

@@ -83,8 +83,7 @@ static void applier_wake(struct gf_applier *applier)
 {
     struct gf_worker *worker = applier->worker;
 
-    if (!gf_op_is_deferred(&worker->apply.playable))
-        gf_core_defer(worker->core, GF_PHASE_WORK, &worker->apply.playable);
+    gf_core_defer_once(worker->core, GF_PHASE_WORK, &worker->apply.playable);
 }
 
 /* ---- rounds over all cores ------------------------------------------------------------------- */

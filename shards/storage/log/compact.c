@@ -43,8 +43,7 @@ static const struct schedule *schedule_of(const struct gf_worker *worker);
 
 static void compact_defer(struct gf_worker *worker)
 {
-    if (!gf_op_is_deferred(&worker->compact.op))
-        gf_core_defer(worker->core, GF_PHASE_WORK, &worker->compact.op);
+    gf_core_defer_once(worker->core, GF_PHASE_WORK, &worker->compact.op);
 }
 
 /* The partition whose beginning is the oldest. */

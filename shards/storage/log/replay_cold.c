@@ -43,8 +43,7 @@ static void fiber_wake(struct gf_replay_fiber *fiber)
 {
     GF_ASSERT(fiber->is_waiting);
     fiber->is_waiting = false;
-    if (!gf_op_is_deferred(fiber->wake))
-        gf_core_defer(gf_core_here(), GF_PHASE_WORK, fiber->wake);
+    gf_core_defer_once(gf_core_here(), GF_PHASE_WORK, fiber->wake);
 }
 
 /* ---- room ------------------------------------------------------------------------------------ */

@@ -43,8 +43,7 @@ static void pace_pause(struct gf_pace *pace)
     if (gf_core_clock_ns(worker->core) < run->end_ns &&
         worker->settings.command_slice_elements == 0)
         return;
-    if (!gf_op_is_deferred(&run->turn))
-        gf_core_defer(worker->core, GF_PHASE_WORK, &run->turn);
+    gf_core_defer_once(worker->core, GF_PHASE_WORK, &run->turn);
     gf_fiber_leave(run->fiber);
 }
 

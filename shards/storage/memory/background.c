@@ -108,8 +108,7 @@ static void round_start(struct gf_worker *worker)
     struct gf_background *background = worker->background;
 
     background->round_idle = 0;
-    if (!gf_op_is_deferred(&background->work))
-        gf_core_defer(worker->core, GF_PHASE_WORK, &background->work);
+    gf_core_defer_once(worker->core, GF_PHASE_WORK, &background->work);
 }
 
 void gf_background_poke(struct gf_worker *worker)
