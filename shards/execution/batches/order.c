@@ -300,8 +300,8 @@ void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
     const struct gf_command *command = conn->session.last_command;
 
-    conn->order.has_lone = !conn->order.is_followed && !conn->worker->layout.splits_keys && command &&
-        (command->flags & GF_SLICED) && (command->flags & GF_WRITE);
+    conn->order.has_lone = !conn->order.is_followed && !conn->worker->layout.splits_keys &&
+                           command && (command->flags & GF_SLICED) && (command->flags & GF_WRITE);
     if (!gf_batching_is_filling(conn->worker) && is_awaited(conn, command)) {
         bool is_script = command && (command->traits & GF_RUNS_SCRIPT);
 

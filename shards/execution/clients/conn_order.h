@@ -11,8 +11,8 @@ struct gf_conn_order {
     uint64_t key_hash;                /* of their only key; or 0 */
     bool is_away;                     /* some of them are outside the order of this node */
     bool is_loose;         /* some of them are no rows of the span that is being filled */
-    bool is_followed; /* as in struct gf_caller, of the commands that are being dispatched */
-    bool has_lone; /* a write that may be long is under way, and was not followed */
+    bool is_followed;      /* as in struct gf_caller, of the commands that are being dispatched */
+    bool has_lone;         /* a write that may be long is under way, and was not followed */
     bool has_spans;        /* some of its requests stand for several replies */
     uint64_t fed_hash;     /* of a key that one of its rows may fill for a pop; or 0 */
     uint64_t rider_serial; /* of the last set that has carried one of its requests */
@@ -24,6 +24,7 @@ struct gf_conn_order {
 /* gf_order_forget - nothing is under way. */
 static inline void gf_order_forget(struct gf_conn_order *order)
 {
-    order->is_awaited = order->is_away = order->is_loose = order->has_spans = order->has_lone = false;
+    order->is_awaited = order->is_away = order->is_loose = order->has_spans = false;
+    order->has_lone = false;
     order->fed_hash = 0;
 }
