@@ -41,17 +41,6 @@ void gf_txn_enlist(struct gf_txn *txn, struct gf_participant *participant, uint1
     participant->txn = txn;
 }
 
-struct gf_participant *gf_txn_participant(const struct gf_txn *txn, uint16_t core)
-{
-    if (core < txn->count && txn->participants[core].message.to == core)
-        return &txn->participants[core];
-    for (uint32_t i = 0; i < txn->count; i++) {
-        if (txn->participants[i].message.to == core)
-            return &txn->participants[i];
-    }
-    return NULL;
-}
-
 /* ---- rounds of messages ---------------------------------------------------------------------- */
 
 static void participant_leave(struct gf_txn *txn, struct gf_participant *p, bool is_in_set)

@@ -16,7 +16,7 @@ typedef void gf_txn_done(struct gf_txn *txn);
 /* Embedded in its owner, who zeroes it, and sets the first three fields and the terms. */
 struct gf_txn {
     struct gf_worker *worker;
-    struct gf_participant *participants; /* ascending by core; borrowed */
+    struct gf_participant *participants; /* one for each core; borrowed */
     uint32_t count;
     struct gf_txn_terms terms;
 

@@ -84,9 +84,9 @@ static void staged_deal(struct gf_txn *txn)
     if (!txn->is_prepared && needs_two_phases(worker, joint))
         joint_name(worker, joint);
     while (joint->staged) {
-        struct gf_participant *p = gf_txn_participant(txn, owners[joint->staged->partition]);
+        struct gf_participant *p = &txn->participants[owners[joint->staged->partition]];
 
-        GF_ASSERT(p && gf_participant_holds(p)); /* what was changed had been locked */
+        GF_ASSERT(gf_participant_holds(p)); /* what was changed had been locked */
         staged_move_first(&joint->staged, &p->staged);
     }
 }
@@ -281,7 +281,7 @@ struct gf_bytes gf_txn_kept(struct gf_txn *txn, uint16_t partition)
     const struct gf_staged_entry *entry = txn->terms.joint.staged;
 
     if (txn->is_prepared)
-        entry = gf_txn_participant(txn, txn->worker->server->router.owners[partition])->staged;
+        entry = txn->participants[txn->worker->server->router.owners[partition]].staged;
     while (entry && entry->partition != partition)
         entry = entry->next;
     return entry ? (struct gf_bytes){entry->entry.data, entry->kept_size} : GF_BYTES("");

@@ -136,7 +136,7 @@ bool gf_txn_wants(const struct gf_txn *txn)
 
 bool gf_txn_try_here(struct gf_txn *txn)
 {
-    struct gf_participant *here = gf_txn_participant(txn, txn->worker->core->id);
+    struct gf_participant *here = &txn->participants[txn->worker->core->id];
 
     return !gf_participant_wants(here) ||
            (!gf_txn_must_catch_up(txn) && gf_participant_try(txn->worker, here));

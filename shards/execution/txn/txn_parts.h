@@ -3,9 +3,6 @@
 
 #include "shards/execution/txn/txn.h"
 
-/* gf_txn_participant - NULL: that core takes no part. */
-struct gf_participant *gf_txn_participant(const struct gf_txn *txn, uint16_t core);
-
 /* gf_txn_send - a round of the steps in `next`. `then` follows, at once if there are none. */
 void gf_txn_send(struct gf_txn *txn, gf_txn_done *then);
 
