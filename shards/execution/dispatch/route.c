@@ -153,13 +153,18 @@ static struct gf_worker *owner_at_hand(struct gf_conn *conn, const struct gf_ahe
     return owner;
 }
 
-/* SCAN, or a command on all keys of a core. Later commands would pass it, so they wait. */
+/* SCAN, or a command on all keys of a core. Later commands would pass it, so they wait. SORT with
+ * patterns is a job, which lets readers pass between its slices. */
 static bool start_on_partitions(struct gf_conn *conn, const struct gf_ahead *ahead,
                                 const struct gf_bytes *words, struct gf_plan *plan)
 {
     struct gf_worker *worker = conn->worker;
     struct gf_request *request;
 
+    if (ahead->command->finds_more) {
+        worker->request_hooks->start_command(request_make(conn, ahead, words), plan);
+        return true;
+    }
     if (!gf_batching_has_room(worker, plan->core))
         return false;
     request = request_for_owner(conn, ahead, words, plan);

@@ -91,25 +91,6 @@ bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request)
     return gf_row_job_start(worker, request, is_cold);
 }
 
-bool gf_request_only_reads(const struct gf_request *request)
-{
-    const struct gf_command *command = request->command;
-    uint32_t first;
-
-    return !request->hashes && command->finds_more &&
-           gf_command_keys(command, request->words, request->words_count, &first, 1) == 1;
-}
-
-void gf_request_let_others_read(struct gf_worker *worker, struct gf_request *request)
-{
-    struct gf_claim whole = request->claim;
-
-    if (!request->holds || request->claim.reads || !gf_request_only_reads(request))
-        return;
-    request->claim.reads = true;
-    gf_locks_keep_keys(&worker->locks, &whole, &request->claim);
-}
-
 void gf_request_let_go(struct gf_worker *worker, struct gf_request *request)
 {
     if (!request->holds)
@@ -288,8 +269,7 @@ static bool may_be_refused(const struct gf_request *request)
 static bool request_claim(struct gf_worker *worker, struct gf_request *request)
 {
     bool sliced = (request->command->flags & (GF_SLICED | GF_BLOCKING)) == GF_SLICED &&
-                  (request->hashes || request->command->finds_more ||
-                   gf_cold_is_walked_by(worker, request->command));
+                  (request->hashes || gf_cold_is_walked_by(worker, request->command));
     bool is_free;
 
     request->claim = (struct gf_claim){

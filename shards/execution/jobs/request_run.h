@@ -41,13 +41,6 @@ void gf_request_ran(struct gf_worker *worker, struct gf_request *request);
 void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
                        enum gf_message_id error);
 
-/* gf_request_only_reads - whether it locks whole partitions and changes nothing in them. */
-bool gf_request_only_reads(const struct gf_request *request);
-
-/* gf_request_let_others_read - called between slices. If gf_request_only_reads, other commands may
- * read in its partitions from now on. */
-void gf_request_let_others_read(struct gf_worker *worker, struct gf_request *request);
-
 /* gf_request_foresee - it waits at its place, while later commands of its client may take effect.
  * So a query must wait for what it writes. */
 void gf_request_foresee(struct gf_worker *worker, const struct gf_request *request);

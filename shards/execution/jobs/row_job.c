@@ -16,7 +16,7 @@ struct row_job {
     struct gf_slice slice;
     struct gf_request *request;
     struct gf_claim claim; /* until its partitions are here */
-    bool is_starting; /* gf_row_job_start has not returned, nor has its fiber */
+    bool is_starting;      /* gf_row_job_start has not returned, nor has its fiber */
     bool is_cold;
     bool has_queued; /* behind other readers */
     struct gf_page_in in;
@@ -46,20 +46,13 @@ static void partitions_claim(struct gf_slice *slice)
                                    .count = request->partitions_count,
                                    .takes = true,
                                    .granted = partitions_granted};
-    if (request->claim.hashes || request->claim.reads)
+    if (request->claim.hashes)
         slice->pending += !gf_locks_claim(&slice->worker->locks, &job->claim);
-}
-
-static void readers_let_in(struct gf_slice *slice)
-{
-    gf_request_let_others_read(slice->worker, job_of(slice)->request);
 }
 
 static void slice_yield(struct gf_slice *slice, uint64_t rest_ns)
 {
     gf_slice_set_long(slice, true);
-    if (!job_of(slice)->request->claim.hashes)
-        gf_slice_await(slice, readers_let_in);
     gf_slice_sleep(slice, rest_ns);
     gf_slice_await(slice, partitions_claim);
 }

@@ -61,6 +61,16 @@ static bool changes_several(const struct gf_command *command)
     return (command->flags & GF_WRITE) && (!(command->flags & GF_SLICED) || moves);
 }
 
+/* It may look at any key, and names none to write to: SORT without STORE. */
+static bool only_reads(const struct gf_request *request)
+{
+    const struct gf_command *command = request->command;
+    uint32_t first;
+
+    return command->finds_more &&
+           gf_command_keys(command, request->words, request->words_count, &first, 1) == 1;
+}
+
 static struct gf_hold_use use_of(const struct gf_request *request, const struct gf_plan *plan)
 {
     const struct gf_command *command = request->command;
@@ -69,7 +79,7 @@ static struct gf_hold_use use_of(const struct gf_request *request, const struct 
         return (struct gf_hold_use){
             .is_whole = true,
             .names = command->merge != GF_MERGE_NONE && gf_command_sees_names(command),
-            .reads = gf_request_only_reads(request),
+            .reads = only_reads(request),
         };
     return (struct gf_hold_use){.reads = (command->flags & GF_READ) != 0,
                                 .changes = changes_several(command)};
