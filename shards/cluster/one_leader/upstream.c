@@ -20,11 +20,9 @@ static void placeholder_begin(struct gf_upstream *upstream)
     struct gf_conn *conn = upstream->conn;
 
     GF_ASSERT(conn->requests_count == 0);
-    upstream->placeholder = gf_request_acquire(conn->worker, conn);
-    upstream->placeholder->command = NULL;
+    upstream->placeholder = gf_request_acquire(conn, NULL);
     upstream->worker->gate->placeholders_count++;
-    gf_list_push_back(&conn->requests, &upstream->placeholder->link);
-    conn->requests_count++;
+    gf_request_line_up(upstream->placeholder);
 }
 
 static void placeholder_end(struct gf_upstream *upstream)

@@ -86,12 +86,9 @@ static void scouts_drop(struct gf_blocked *blocked)
 
 static struct gf_request *request_add(struct gf_conn *conn, const struct gf_command *command)
 {
-    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+    struct gf_request *request = gf_request_acquire(conn, command);
 
-    request->command = command;
-    request->owner = conn->worker->core->id;
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
+    gf_request_line_up(request);
     return request;
 }
 

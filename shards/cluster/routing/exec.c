@@ -56,10 +56,9 @@ uint32_t gf_commands_locate(const struct gf_commands *commands, const struct gf_
 
 struct gf_request *gf_exec_request_create(struct gf_conn *conn, const struct gf_command *exec)
 {
-    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+    struct gf_request *request = gf_request_acquire(conn, exec);
     struct gf_transaction *transaction = gf_transaction_detach(conn);
 
-    request->command = exec;
     request->errand = &transaction->errand;
     request->replies_count = transaction->commands_count + 2;
     return request;

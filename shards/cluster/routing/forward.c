@@ -143,8 +143,7 @@ static void request_send(struct gf_conn *conn, uint16_t node, struct gf_request 
     }
     remote->version = conn->worker->directory->map.version;
     leg_send(gf_container(link, struct leg, link), request);
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
+    gf_request_line_up(request);
     conn->worker->counters.commands_relayed++;
     gf_request_retire(conn->worker, request);
 }
@@ -160,8 +159,7 @@ static struct gf_request *request_create(struct gf_conn *conn, const struct gf_c
         only_reads = !(conn->transaction->flags & GF_WRITE);
         request = gf_exec_request_create(conn, command);
     } else {
-        request = gf_request_acquire(conn->worker, conn);
-        request->command = command;
+        request = gf_request_acquire(conn, command);
         request->replies_count = 1;
         gf_request_keep_words(request, words, count);
     }
@@ -176,8 +174,7 @@ struct gf_request *gf_forward_enqueue(struct gf_conn *conn, const struct gf_comm
     struct gf_request *request = request_create(conn, command, words, count);
 
     gf_request_retire(conn->worker, request);
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
+    gf_request_line_up(request);
     return request;
 }
 

@@ -11,12 +11,8 @@
 static struct gf_job *job_create(struct gf_conn *conn, const struct gf_command *command,
                                  gf_spread_job_run *run)
 {
-    struct gf_request *request = gf_request_acquire(conn->worker, conn);
-    struct gf_job *job;
+    struct gf_job *job = gf_job_create(gf_request_acquire(conn, command), 0);
 
-    request->command = command;
-    request->owner = conn->worker->core->id;
-    job = gf_job_create(request, 0);
     job->run = run;
     job->script.read_only = true; /* it counts as no writer of this core */
     return job;
@@ -38,8 +34,7 @@ void gf_spread_job_start(struct gf_conn *conn, const struct gf_command *command,
         request->caller.no_touch = true;
     gf_request_keep_words(request, words, count);
     gf_request_retire(conn->worker, request);
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
+    gf_request_line_up(request);
     gf_conn_hold(conn);
     gf_request_arrive(conn->worker, request);
 }

@@ -153,12 +153,11 @@ static void delay_ended(void *owner)
 /* The plug is a request with an empty reply, in front of EXEC's. */
 void gf_pause_call_delay_exec(struct gf_conn *conn)
 {
-    struct gf_request *plug = gf_request_acquire(conn->worker, conn);
+    struct gf_request *plug = gf_request_acquire(conn, NULL);
     struct gf_job *job = gf_spread_job_aside(conn, delay_run, delay_ended, plug);
 
     GF_ASSERT(conn->executing);
     GF_ASSERT(conn->requests_count > 0);
-    plug->command = NULL;
     gf_request_retire(conn->worker, plug);
     gf_list_push_front(&conn->requests, &plug->link);
     conn->requests_count++;

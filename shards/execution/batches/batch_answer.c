@@ -50,9 +50,8 @@ static void link_before(struct gf_request *place, struct gf_request *request)
 void gf_batch_insert(struct gf_request *place, struct gf_request *request)
 {
     if (!gf_chain_empty(&place->reply)) {
-        struct gf_request *earlier = gf_request_acquire(place->conn->worker, place->conn);
+        struct gf_request *earlier = gf_request_acquire(place->conn, NULL);
 
-        earlier->command = NULL;
         earlier->state = GF_REQUEST_DONE;
         earlier->answered = true;
         gf_request_move_reply(place, &earlier->reply);
@@ -184,7 +183,7 @@ merge_long(struct gf_worker *worker, const struct split *split, struct gf_reques
             if (part->duration_ns > request->duration_ns)
                 request->duration_ns = part->duration_ns;
         } else {
-            replies[i] = &gf_request_acquire(worker, place->conn)->reply;
+            replies[i] = &gf_request_acquire(place->conn, NULL)->reply;
             gf_chain_append(replies[i], split->results[i]);
         }
     }

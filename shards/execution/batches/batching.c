@@ -178,13 +178,11 @@ void gf_batch_note_write(struct gf_conn *conn, const struct gf_command *command,
 static __attribute__((noinline)) void span_open(struct gf_conn *conn)
 {
     struct gf_batching *batching = conn->worker->batching;
-    struct gf_request *place = gf_request_acquire(conn->worker, conn);
+    struct gf_request *place = gf_request_acquire(conn, NULL);
 
     gf_batch_set_open(batching);
     gf_conn_pin(conn);
-    place->command = NULL;
-    gf_list_push_back(&conn->requests, &place->link);
-    conn->requests_count++;
+    gf_request_line_up(place);
     conn->has_hopped = true;
     conn->order.has_spans = true;
     batching->span = (struct gf_batch_span){

@@ -220,15 +220,13 @@ static void marker_done(struct gf_worker *worker, struct gf_errand *errand)
 /* A request without a reply, which is under way until the disk has the connection's writes. */
 static void marker_add(struct gf_conn *conn)
 {
-    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+    struct gf_request *request = gf_request_acquire(conn, NULL);
 
     gf_batching_close(conn);
-    request->command = NULL;
     request->position = conn->order.position;
     request->errand = gf_alloc(GF_MEMORY_OTHER, sizeof(*request->errand));
     *request->errand = (struct gf_errand){marker_run, marker_done, .pipelined = true};
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
+    gf_request_line_up(request);
     note(&conn->order, NULL, 0);
     conn->order.is_loose = true;
     gf_request_run_here(conn->worker, request);

@@ -30,13 +30,10 @@
 static struct gf_request *request_make(struct gf_conn *conn, const struct gf_ahead *ahead,
                                        const struct gf_bytes *words)
 {
-    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+    struct gf_request *request = gf_request_acquire(conn, ahead->command);
 
-    request->command = ahead->command;
-    request->owner = conn->worker->core->id;
     gf_request_keep_words(request, words, ahead->parsed.words_count);
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
+    gf_request_line_up(request);
     return request;
 }
 

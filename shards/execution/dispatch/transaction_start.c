@@ -25,8 +25,7 @@ static struct gf_request *request_make(struct gf_conn *conn, const struct gf_com
 
     conn->transaction->exec = exec;
     request = gf_transaction_request(conn, gf_transaction_detach(conn));
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
+    gf_request_line_up(request);
     return request;
 }
 

@@ -312,15 +312,12 @@ static struct gf_publication *request_create(struct gf_conn *conn, const struct 
                                              const struct gf_bytes words[3], bool fenced)
 {
     struct gf_worker *worker = conn->worker;
-    struct gf_request *request = gf_request_acquire(worker, conn);
+    struct gf_request *request = gf_request_acquire(conn, command);
     struct gf_publication *publication =
         publication_create(worker, kind_of(command), fenced ? GF_EVERY_CORE : worker->core->id, 0);
 
-    request->command = command;
-    request->owner = worker->core->id;
     gf_request_set_words(request, words, 3);
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
+    gf_request_line_up(request);
     worker->pubsub->deliveries.fenced_live += fenced;
     publication->request = request;
     publication->channel = request->words[1];

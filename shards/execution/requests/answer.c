@@ -9,9 +9,8 @@
 
 struct gf_request *gf_answer_park(struct gf_conn *conn, struct gf_reply *ret_reply)
 {
-    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+    struct gf_request *request = gf_request_acquire(conn, NULL);
 
-    request->command = NULL;
     gf_reply_init_budgeted(ret_reply, &request->reply, conn->session.resp, gf_conn_budget(conn));
     return request;
 }
@@ -22,8 +21,7 @@ void gf_answer_parked(struct gf_conn *conn, struct gf_request *request)
     request->answered = true;
     if (GF_UNLIKELY(conn->worker->layout.splits_keys))
         gf_request_retire(conn->worker, request); /* it may wait behind one of another node */
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
+    gf_request_line_up(request);
     if (GF_UNLIKELY(request->reply.sealed_size > 0))
         gf_answer_limit_parked(conn, request);
 }

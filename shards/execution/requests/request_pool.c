@@ -54,6 +54,7 @@ static inline struct gf_request *pool_acquire(struct gf_worker *worker)
     }
     worker->requests_live++;
     request->message = (struct gf_message){.home = worker->core->id};
+    request->owner = worker->core->id;
     request->state = GF_REQUEST_QUEUED;
     request->duration_ns = 0;
     request->position = 0;
@@ -68,21 +69,27 @@ static inline struct gf_request *pool_acquire(struct gf_worker *worker)
     return request;
 }
 
-struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *conn)
+struct gf_request *gf_request_acquire(struct gf_conn *conn, const struct gf_command *command)
 {
-    struct gf_request *request = pool_acquire(worker);
+    struct gf_request *request = pool_acquire(conn->worker);
 
+    request->command = command;
     request->caller = gf_conn_caller(conn, conn->worker->core->id);
     request->discard = conn->reply.discard;
     request->conn = conn;
     return request;
 }
 
+void gf_request_line_up(struct gf_request *request)
+{
+    gf_list_push_back(&request->conn->requests, &request->link);
+    request->conn->requests_count++;
+}
+
 struct gf_request *gf_request_acquire_for(struct gf_worker *worker, const struct gf_caller *caller)
 {
     struct gf_request *request = pool_acquire(worker);
 
-    request->owner = worker->core->id;
     request->caller = *caller;
     request->discard = false;
     return request;

@@ -13,12 +13,16 @@
 struct gf_bytes;
 struct gf_caller;
 struct gf_chain;
+struct gf_command;
 struct gf_conn;
 struct gf_request;
 struct gf_worker;
 
-/* gf_request_acquire - an empty request of this core, its reply ready to be written. */
-struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *conn);
+/* gf_request_acquire - an empty request of this core, its reply ready to be written. Without a
+ * command, it only stands for replies.
+ * gf_request_line_up - it becomes the last in the pipeline of its connection. */
+struct gf_request *gf_request_acquire(struct gf_conn *conn, const struct gf_command *command);
+void gf_request_line_up(struct gf_request *request);
 
 /* gf_request_acquire_for - the same without a connection: it runs here, for any client. */
 struct gf_request *gf_request_acquire_for(struct gf_worker *worker, const struct gf_caller *caller);

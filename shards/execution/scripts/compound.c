@@ -111,12 +111,10 @@ void gf_compound_start(struct gf_conn *conn, const struct gf_command *command,
                        const struct gf_bytes *words, uint32_t count)
 {
     struct gf_worker *worker = conn->worker;
-    struct gf_request *request = gf_request_acquire(worker, conn);
+    struct gf_request *request = gf_request_acquire(conn, command);
     struct gf_keys keys;
     struct gf_job *job;
 
-    request->command = command;
-    request->owner = worker->core->id;
     gf_keys_init(&keys, command, words, count);
     job = gf_job_create(request, keys.count);
     for (uint32_t i = 0; i < keys.count; i++)
@@ -130,8 +128,7 @@ void gf_compound_start(struct gf_conn *conn, const struct gf_command *command,
     if (job->is_over_nodes)
         gf_request_retire(worker, request);
     worker->scripts->writers += !job->script.read_only;
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
+    gf_request_line_up(request);
     gf_conn_hold(conn);
     gf_request_arrive(worker, request);
 }

@@ -249,8 +249,7 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
 
     request->command = script->command;
     gf_request_keep_words(request, script->words, script->words_count);
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
+    gf_request_line_up(request);
     job->errand.pipelined = true;
     job->run = job_run_script;
     job->script = *script;

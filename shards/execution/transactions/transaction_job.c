@@ -59,11 +59,9 @@ void gf_transaction_plan(struct gf_plan *all, struct gf_transaction *transaction
 
 struct gf_request *gf_transaction_request(struct gf_conn *conn, struct gf_transaction *transaction)
 {
-    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+    struct gf_request *request = gf_request_acquire(conn, transaction->exec);
     struct gf_bytes word = GF_BYTES("EXEC");
 
-    request->command = transaction->exec;
-    request->owner = conn->worker->core->id;
     request->errand = &transaction->errand;
     gf_request_set_words(request, &word, 1);
     transaction->errand = gf_transaction_errand();

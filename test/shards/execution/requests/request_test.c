@@ -28,7 +28,7 @@ TestSuite(request, .init = setup, .fini = teardown, .timeout = 60);
 static void move_reply(size_t size, size_t piece, size_t before, bool discard)
 {
     struct gf_worker *worker = node_enter(&node, 0);
-    struct gf_request *request = gf_request_acquire(worker, client.conn);
+    struct gf_request *request = gf_request_acquire(client.conn, NULL);
     struct gf_chain out = {0};
     size_t expected = before + (discard ? 0 : size);
     size_t at = 0;
@@ -88,7 +88,7 @@ Test(request, copies_its_words)
         size_t totals[] = {0, 1, room, room + 1, 5000};
 
         for (size_t t = 0; t < sizeof(totals) / sizeof(totals[0]); t++) {
-            struct gf_request *request = gf_request_acquire(worker, client.conn);
+            struct gf_request *request = gf_request_acquire(client.conn, NULL);
             struct gf_bytes words[WORDS_MAX] = {0};
             char *bytes = malloc(totals[t] + 1);
 
@@ -110,12 +110,12 @@ Test(request, copies_its_words)
 Test(request, comes_from_its_pool_again)
 {
     struct gf_worker *worker = node_enter(&node, 0);
-    struct gf_request *first = gf_request_acquire(worker, client.conn);
+    struct gf_request *first = gf_request_acquire(client.conn, NULL);
 
     cr_assert_eq(worker->requests_live, 1);
     gf_request_release(worker, first);
     cr_assert_eq(worker->requests_live, 0);
-    cr_assert_eq(gf_request_acquire(worker, client.conn), first);
+    cr_assert_eq(gf_request_acquire(client.conn, NULL), first);
     gf_request_release(worker, first);
 }
 
