@@ -9,6 +9,7 @@
 /* See core_coalesce: less is not worth the kernel's timer, more would be noticed by clients. */
 #define COALESCE_NS_MIN 20000
 #define COALESCE_NS_MAX 60000
+#define COALESCE_NS_SPREAD 100000
 
 #define CLOCKS_READING_MAX_NS 50000u /* more, and the thread was interrupted */
 
@@ -150,10 +151,14 @@ static uint64_t core_timeout(struct gf_core *core, bool may_wait, uint64_t now_n
 /* Six times as long as the last turn's work took: the kernel's part of it, which is sends and
  * receives for the most, is not measured and is about twice as much. A core that is busy for more
  * than a third of its time gets fewer and bigger turns from it; with less to do turns bring less
- * and less, until this is not worth a timer. Where the owner waits for requests, all may wait. */
+ * and less, until this is not worth a timer. Where the owner waits for requests, all may wait.
+ *
+ * Cores that share the connections each get only a part of the requests, and wake each other. So
+ * they need longer for as full a turn. */
 static uint64_t core_coalesce(const struct gf_core *core, uint64_t work_ns)
 {
-    uint64_t coalesce_ns = 6 * work_ns;
+    uint64_t coalesce_ns = (core->is_spread ? 16 : 6) * work_ns;
+    uint64_t most_ns = core->is_spread ? COALESCE_NS_SPREAD : COALESCE_NS_MAX;
 
     if (core->hurry_until_ns > core->now_ns)
         return 0;
@@ -161,7 +166,7 @@ static uint64_t core_coalesce(const struct gf_core *core, uint64_t work_ns)
         return COALESCE_NS_MAX;
     if (coalesce_ns < COALESCE_NS_MIN)
         return 0;
-    return coalesce_ns < COALESCE_NS_MAX ? coalesce_ns : COALESCE_NS_MAX;
+    return coalesce_ns < most_ns ? coalesce_ns : most_ns;
 }
 
 /* The last turn's, when its wait begins. */

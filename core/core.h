@@ -51,6 +51,7 @@ struct gf_core {
     struct gf_visits *visits;         /* owned */
     struct gf_multicasts *multicasts; /* owned */
     const struct gf_multicast_hooks *multicast_hooks; /* NULL: no core posts any */
+    bool is_spread; /* other cores have busy connections too; the owner sets it */
     uint32_t visit_count_max;      /* more messages are worth the peer's own thread; 0: no visits */
     _Atomic uint64_t visits_count; /* that this core has had, or was awake for */
     uint64_t sleeps_until_ns;      /* while it is open to visits */

@@ -175,6 +175,12 @@ static void node_decide(struct gf_worker *worker, uint64_t span_ns)
                               memory_order_relaxed);
 }
 
+static void core_follow(struct gf_worker *worker)
+{
+    worker->core->is_spread = !gf_balance_is_gathered(&worker->balance);
+    worker->core->visit_count_max = worker->core->is_spread ? SPREAD_VISIT_MAX : UINT32_MAX;
+}
+
 void gf_balance_follow(struct gf_worker *worker)
 {
     struct gf_balance *balance = &worker->balance;
@@ -185,7 +191,7 @@ void gf_balance_follow(struct gf_worker *worker)
         return;
     balance->round = order / 2;
     balance->is_spread = order % 2;
-    worker->core->visit_count_max = balance->is_spread ? SPREAD_VISIT_MAX : UINT32_MAX;
+    core_follow(worker);
 }
 
 void gf_balance_tick(struct gf_worker *worker)
@@ -214,14 +220,9 @@ uint16_t gf_balance_core_of(const struct gf_conn *conn)
 /* In a cluster, every core has peers to talk to, so they cannot gather. */
 void gf_balance_init(struct gf_worker *worker)
 {
-    const struct gf_settings *settings = &worker->settings;
-
     if (worker->core->count == 1)
         return;
-    worker->core->visit_count_max = SPREAD_VISIT_MAX;
-    if (!settings->gather_load || worker->layout.has_peers)
-        return;
-    worker->balance.round = 1;
+    worker->balance.round = worker->settings.gather_load && !worker->layout.has_peers;
     worker->balance.tick_ns = gf_core_clock_ns(worker->core);
-    worker->core->visit_count_max = UINT32_MAX;
+    core_follow(worker);
 }
