@@ -6,7 +6,7 @@
  *     for (struct gf_named *at = gf_name_table_find(names, hash); at; at = gf_name_table_next(at))
  *
  * The number of buckets follows the number of things (linear hashing): with every one more, one
- * bucket is split in two; there is no moment at which everything moves.
+ * bucket is split in two; only the array of buckets is copied whole, when it doubles.
  */
 #pragma once
 

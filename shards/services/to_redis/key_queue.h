@@ -4,6 +4,8 @@
 #include "core/list.h"
 #include "shards/base/partitions/key_table.h"
 
+#define GF_KEY_QUEUE_TABLES 256u /* so that none takes long to grow */
+
 struct gf_queued_key {
     struct gf_key_node node;
     struct gf_link link;
@@ -13,7 +15,7 @@ struct gf_queued_key {
 
 struct gf_key_queue {
     struct gf_list order; /* gf_queued_key.link; owned */
-    struct gf_name_table table;
+    struct gf_name_table tables[GF_KEY_QUEUE_TABLES];
     uint64_t seed;
     size_t size; /* bytes of memory, about */
 };
