@@ -61,7 +61,7 @@ static inline bool gf_scan_is_long(struct gf_exec *x, uint64_t wanted, uint64_t 
 }
 
 /* One call of SCAN that may go on later, or at another core: what it has done so far. Whoever sends
- * it around (shards/execution/jobs/scan_relay.h) zeroes it, and puts the answers of all cores
+ * it around (shards/execution/batches/scan_relay.h) zeroes it, and puts the answers of all cores
  * together. */
 struct gf_scan_trip {
     bool begun;       /* this is not the first core: `cursor` says where, not word 1             */

@@ -257,6 +257,8 @@ static void client_pumped(struct gf_self_client *client)
         else
             gf_self_client_hang_up(client);
         gf_bridge_consume(&client->bridge);
+    } else if (!gf_self_client_is_busy(client) && !client->closes) {
+        gf_self_client_hang_up(client); /* there was no memory for the reply */
     }
 }
 

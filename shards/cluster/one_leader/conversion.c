@@ -23,7 +23,6 @@
     (GF_NODE_LOADING | GF_NODE_INCOMPLETE | GF_NODE_BROKEN | GF_NODE_BAD_DISK | GF_NODE_STOPPING | \
      GF_NODE_LEAVING | GF_NODE_FULL_MEMORY)
 
-/* After a failure the next start tries again. */
 /* ---- deciding -------------------------------------------------------------------------------- */
 
 static const char *seat_objection(const struct gf_view *view, uint32_t seat)
@@ -173,6 +172,7 @@ bool gf_conversion_read(const struct gf_worker *worker, struct gf_buf *ret_share
     return false;
 }
 
+/* After a failure the next start tries again. */
 void gf_conversion_finish(const struct gf_worker *worker)
 {
     gf_script_file_remove(worker);

@@ -305,6 +305,7 @@ struct gf_fanout_row *gf_fanout_command_rows(struct gf_fanout_command *fanout, s
 {
     struct gf_fanout_row row;
     size_t count = 0;
+    bool has_ranks = false;
 
     for (uint32_t core = 0; core < fanout->cores_count; core++) {
         struct gf_bytes rest = gf_buf_bytes(gf_fanout_command_slot(fanout, core));
@@ -313,11 +314,12 @@ struct gf_fanout_row *gf_fanout_command_rows(struct gf_fanout_command *fanout, s
             memcpy(&row, rest.data, sizeof(row));
             row.bytes.data = rest.data + sizeof(row);
             row.index = count++;
+            has_ranks |= row.rank != 0;
             gf_buf_add(&fanout->rows, (struct gf_bytes){(const char *)&row, sizeof(row)});
             rest = gf_text_skip(rest, sizeof(row) + row.bytes.size + row_padding(&row));
         }
     }
-    if (count > 1)
+    if (has_ranks)
         qsort(fanout->rows.data, count, sizeof(row), row_compare);
     *ret_count = count;
     return (void *)fanout->rows.data;
