@@ -10,7 +10,6 @@
 #define RISE_PERMILLE 150u   /* ... from one tick to the next: a burst may have begun */
 #define LIGHT_PERMILLE 500u  /* of all cores: one would not be busy */
 #define IDLE_PERMILLE 450u   /* of the machine: batches cost about a third more than one core */
-#define STALL_US 40u         /* of CPU time, on all cores together */
 #define KEPT_PERCENT 95u     /* of the commands before a trial */
 #define HOPELESS_PERCENT 50u /* ... and with fewer, it may end after half of its ticks */
 #define CLEAR_PERCENT 110u   /* ... as with at least these */
@@ -59,7 +58,7 @@ static void rest_begin(struct gf_balance_policy *policy, const struct gf_balance
     policy->failures += policy->failures < DOUBLINGS_MAX;
 }
 
-/* The load may have become one that stalls. If it has only become heavier, a trial follows. */
+/* The load may have become one that needs locks. If it has only become heavier, a trial follows. */
 static bool may_suit_one_core(const struct gf_balance_policy *policy,
                               const struct gf_balance_load *load)
 {
@@ -76,7 +75,7 @@ void gf_balance_decide(struct gf_balance_policy *policy, const struct gf_balance
         } else if (policy->rest_ticks > 0) {
             policy->rest_ticks--;
         } else if (load->busiest_permille >= BUSY_PERMILLE &&
-                   load->idle_permille >= IDLE_PERMILLE + load->stalls_per_s * STALL_US / 1000) {
+                   load->idle_permille >= IDLE_PERMILLE) {
             policy->state = GF_BALANCE_TRIAL;
             policy->commands_per_s = load->commands_per_s;
         }
@@ -136,11 +135,9 @@ static uint32_t idle_measure(struct gf_worker *worker, bool matters, uint64_t sp
 static struct gf_balance_load node_measure(struct gf_worker *worker, uint64_t span_ns)
 {
     const struct gf_balance_policy *policy = &worker->balance.policy;
-    struct gf_balance_load load = {.stalls_per_s =
-                                       worker->balance.stalls * 1000000 / (span_ns / 1000)};
+    struct gf_balance_load load = {0};
     bool is_rising;
 
-    worker->balance.stalls = 0;
     for (uint16_t core = 0; core < worker->core->count; core++) {
         const struct gf_balance *other = &worker->server->workers[core].balance;
         uint32_t permille = atomic_load_explicit(&other->cpu_permille, memory_order_relaxed);

@@ -4,15 +4,12 @@
  * cores for their keys (core/visit.h). More cores help only if the machine has CPUs to spare, and
  * not for every load. So the node tries it, and measures:
  *
- *   GATHERED -> TRIAL     a core is nearly always busy, and idle CPUs would pay for the stalls
+ *   GATHERED -> TRIAL     a core is nearly always busy, and half a CPU is idle
  *   TRIAL    -> SPREAD    the node runs about as many commands as before, or more
  *   TRIAL    -> GATHERED  it runs fewer; the next trial comes later each time, unless the load
  *                         has ended
  *   SPREAD   -> GATHERED  for a second, all cores together have used less than half of a CPU,
  *                         or a few CPUs for fewer commands than before the trial
- *
- * A *stall* is a command that holds its pipeline for a round trip while the cores are spread: a
- * write with locks on several cores, or one that ends a batch (batching.h).
  *
  * A connection moves (handover.h) when it next sends something. One that has sent few commands, and
  * needed no other core, stays where it was accepted. So most subscribers stay spread.
@@ -34,7 +31,6 @@ struct gf_balance_load {
     uint32_t total_permille;   /* ... and all cores */
     uint32_t idle_permille;    /* ... that nobody has used; 0 unless it was asked for */
     uint64_t commands_per_s;
-    uint64_t stalls_per_s; /* on the first core */
 };
 
 /* Zeroed: gathered. */
@@ -50,7 +46,6 @@ struct gf_balance_policy {
 struct gf_balance {
     uint32_t round; /* connections that were placed in another round are placed again; 0: none is */
     bool is_spread;
-    uint64_t stalls; /* since the last tick */
     /* At the last tick, and the load since the one before, which the first core reads: */
     uint64_t tick_ns, cpu_ns, commands;
     _Atomic uint32_t cpu_permille;

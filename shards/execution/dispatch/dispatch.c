@@ -163,11 +163,8 @@ static __attribute__((noinline)) enum way way_choose(struct gf_conn *conn, uint3
         const struct gf_worker *owner;
 
         ahead->keyspace = NULL;
-        if (!ahead->located) {
-            worker->balance.stalls += ahead + 1 < worker->ahead + count && ahead[1].located &&
-                                      !(ahead->command && gf_command_is_sum(ahead->command));
+        if (!ahead->located)
             continue;
-        }
         owner = worker->borrowing.at_hand[worker->homes[ahead->partition]];
         if (GF_UNLIKELY(!owner)) {
             if (gf_borrow_is_on(worker))

@@ -224,8 +224,6 @@ static bool run_borrowed(struct gf_conn *conn, const struct gf_ahead *ahead,
     runs = !is_long(conn, ahead, words, plan) && !is_cold(conn, ahead, words);
     if (runs) {
         run_at_once(conn, conn->worker, ahead, words, plan);
-        conn->worker->balance.stalls += (ahead->command->flags & GF_WRITE) &&
-                                        plan->cores_count > 1 && !gf_command_is_sum(ahead->command);
         conn->worker->counters.commands_local--;
         conn->worker->counters.commands_multi++;
     }

@@ -87,7 +87,6 @@ static bool exec_route(struct gf_conn *conn, const struct gf_command *exec, stru
     conn->has_hopped |= plan->cores_count > 1;
     if (!gf_batching_has_room(worker, owner))
         return false;
-    worker->balance.stalls += spans;
     request = request_make(conn, exec);
     request->owner = owner;
     gf_conn_hold(conn);

@@ -39,24 +39,11 @@ Test(balance, stays_gathered_without_an_idle_cpu_or_a_busy_core)
     cr_expect_eq(ticks_until_change(load), 0);
 }
 
-Test(balance, half_an_idle_cpu_is_enough_unless_commands_would_stall)
+Test(balance, half_an_idle_cpu_is_enough)
 {
     struct gf_balance_load load = busy;
 
     load.idle_permille = 550;
-    load.stalls_per_s = 5000;
-    cr_expect_eq(ticks_until_change(load), 0);
-    load.stalls_per_s = 0;
-    cr_expect_eq(ticks_until_change(load), 1);
-}
-
-Test(balance, needs_more_idle_cpus_for_a_load_that_would_stall)
-{
-    struct gf_balance_load load = busy;
-
-    load.stalls_per_s = 150000;
-    cr_expect_eq(ticks_until_change(load), 0);
-    load.idle_permille = 7000;
     cr_expect_eq(ticks_until_change(load), 1);
 }
 
