@@ -60,6 +60,12 @@ class Costs(Node):
         self.assertLess(self.figure("cold_spills") - spills, 1500)   # those make room for buffers
         self.assertEqual(self.figure("cold_blocking_reads"), 0)
 
+    def test_a_read_of_cold_values_on_several_cores_counts_once(self):
+        self.client.call("CONFIG", "RESETSTAT")
+        self.ask(("MGET", *range(first, first + 10)) for first in range(0, 1000, 10))
+        self.assertGreater(self.figure("cold_reads"), 100)
+        self.assertRegex(str(info(self.client, "commandstats")["cmdstat_mget"]), r"calls\W+100\b")
+
     def test_commands_that_need_no_value_read_none(self):
         for key in range(0, 400, 4):
             self.ask([("EXISTS", key), ("TYPE", key), ("EXPIRE", key, 1000), ("TTL", key), ("PERSIST", key),

@@ -146,7 +146,7 @@ static void run_alone(struct gf_worker *worker, struct gf_run *run, struct gf_ex
         gf_slice_begin_run(worker, run, x);
         run->command->run(x);
         run->duration_ns = gf_slice_duration_ns(worker, run->slice) - before_ns;
-        if (!x->postponed)
+        if (!x->postponed && !run->part)
             gf_timing_book(worker, run->command, run->duration_ns);
         return;
     }
