@@ -381,15 +381,9 @@ static void batch_done(struct gf_worker *worker, struct gf_errand *errand)
 void gf_read_batch_start(struct gf_worker *worker, uint16_t core, struct gf_buf *bytes,
                          gf_read_batch_done *done, void *owner)
 {
+    struct batch *batch = gf_alloc(GF_MEMORY_OTHER, sizeof(*batch));
     struct gf_request *request;
-    struct batch *batch;
 
-    if (!gf_batching_has_room(worker, core)) {
-        gf_buf_deinit(bytes);
-        done(owner, GF_BYTES(""));
-        return;
-    }
-    batch = gf_alloc(GF_MEMORY_OTHER, sizeof(*batch));
     *batch = (struct batch){{.run = batch_run, .done = batch_done}, *bytes, done, owner};
     *bytes = (struct gf_buf){0};
     request = gf_request_acquire_for(worker, &(struct gf_caller){.resp = 2});

@@ -21,8 +21,9 @@ static struct gf_request *request_of(struct gf_bytes result)
     return request;
 }
 
-struct gf_request *gf_batch_adopt(struct gf_worker *worker, const struct gf_request *place,
-                                  struct gf_bytes result)
+/* The request of a result belongs to this core from now on. */
+static struct gf_request *result_adopt(struct gf_worker *worker, const struct gf_request *place,
+                                       struct gf_bytes result)
 {
     gf_request_adopt(worker, request_of(result), place->generation);
     return request_of(result);
@@ -64,7 +65,7 @@ void gf_batch_insert(struct gf_request *place, struct gf_request *request)
 static __attribute__((noinline)) void
 request_answer(struct gf_worker *worker, struct gf_request *place, struct gf_bytes result)
 {
-    struct gf_request *request = gf_batch_adopt(worker, place, result);
+    struct gf_request *request = result_adopt(worker, place, result);
 
     if (place->conn)
         gf_batch_insert(place, request);
@@ -117,7 +118,7 @@ static void split_drop(struct gf_worker *worker, const struct split *split,
 {
     for (uint32_t i = 0; i < split->parts_count; i++) {
         if (split->outcomes[i] == GF_BATCH_REQUEST)
-            gf_request_release(worker, gf_batch_adopt(worker, place, split->results[i]));
+            gf_request_release(worker, result_adopt(worker, place, split->results[i]));
     }
 }
 
@@ -177,7 +178,7 @@ merge_long(struct gf_worker *worker, const struct split *split, struct gf_reques
         key_parts[i] = split->key_parts[i];
     for (uint32_t i = 0; i < split->parts_count; i++) {
         if (split->outcomes[i] == GF_BATCH_REQUEST) {
-            struct gf_request *part = gf_batch_adopt(worker, place, split->results[i]);
+            struct gf_request *part = result_adopt(worker, place, split->results[i]);
 
             replies[i] = &part->reply;
             if (part->duration_ns > request->duration_ns)
@@ -442,6 +443,7 @@ void gf_batch_returned(struct gf_core *core, struct gf_list *parts)
     struct gf_list sets;
     struct gf_link *link;
 
+    gf_batch_riders_retry(worker);
     gf_list_init(&sets);
     gf_timing_turn(worker);
     while ((link = gf_list_pop_front(parts))) {

@@ -66,7 +66,7 @@ static bool owners_add(struct owners *owners, const struct gf_worker *worker, ui
     if (owners->first == GF_NOT_HERE)
         owners->first = core;
     owners->are_several |= core != owners->first;
-    return gf_batch_fits_at(worker, core);
+    return gf_batching_has_room(worker, core);
 }
 
 /* Also sets gf_queued.partition. */

@@ -4,6 +4,7 @@
 #include "core/reserve.h"
 #include "shards/base/placement/directory.h"
 #include "shards/execution/batches/batch_set.h"
+#include "shards/execution/batches/batching.h"
 #include "shards/execution/clients/conn.h"
 
 struct gf_ahead;
@@ -17,6 +18,7 @@ struct gf_batching {
     struct gf_batch_span span; /* that is being filled, if it has a place */
     size_t batch_size;         /* of the last batch; the next ones will be alike */
     struct gf_op post;
+    struct gf_buf waiting;           /* requests to carry, whose cores have no room */
     const struct gf_command *barren; /* the last write that feeds no blocked pop */
     struct gf_list posted;           /* gf_batch_set.posted_link, oldest first */
     uint64_t serial;                 /* of the set that is being filled, or will be next */
@@ -36,11 +38,9 @@ void gf_batch_set_open(struct gf_batching *batching);
 struct gf_core_batch *gf_batch_create(struct gf_batching *batching, uint16_t core);
 
 /* gf_batch_is_allowed - the connection may use batches, those bits of its attention aside.
- * gf_batch_admits - the command needs no further check.
- * gf_batch_fits_at - that core can take a batch of the open set; never GF_NOT_HERE. */
+ * gf_batch_admits - the command needs no further check. */
 bool gf_batch_is_allowed(const struct gf_conn *conn, uint32_t harmless);
 bool gf_batch_admits(const struct gf_conn *conn, const struct gf_ahead *ahead);
-bool gf_batch_fits_at(const struct gf_worker *worker, uint16_t core);
 
 /* gf_batch_takes_joint_write - rows of one write may go to several cores, unless an epoch ends now.
  * gf_batch_begin_joint_write - with true, the set is open, and such a write must join it. */

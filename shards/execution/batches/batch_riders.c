@@ -6,7 +6,8 @@
 #include "shards/execution/run/prefetch.h"
 #include "shards/worker.h"
 
-#define TXN_SENDER (UINT64_C(1) << 63) /* no client has such an id */
+#define TXN_SENDER (UINT64_C(1) << 63) /* no client has such an id ... */
+#define NO_SENDER (TXN_SENDER - 1)     /* ... nor this one */
 
 /* ---- at home --------------------------------------------------------------------------------- */
 
@@ -25,11 +26,6 @@ static void rider_add(struct gf_batching *batching, uint16_t core, struct gf_rid
                    (struct gf_bytes){(const char *)hashes, rider.keys_count * sizeof(*hashes)});
     batch->riders_count++;
     batch->part.weight++;
-}
-
-bool gf_batching_has_room(const struct gf_worker *worker, uint16_t core)
-{
-    return gf_batch_fits_at(worker, core);
 }
 
 void gf_batching_add_request(struct gf_request *request)
@@ -59,13 +55,28 @@ void gf_batching_add_request(struct gf_request *request)
 
 void gf_batching_carry(struct gf_worker *worker, struct gf_request *request)
 {
-    rider_add(worker->batching, request->owner, (struct gf_rider){.message = &request->message},
-              NULL);
+    if (!gf_batching_has_room(worker, request->owner)) {
+        gf_buf_add(&worker->batching->waiting,
+                   (struct gf_bytes){(const char *)&request, sizeof(void *)});
+        return;
+    }
+    rider_add(worker->batching, request->owner,
+              (struct gf_rider){.message = &request->message, .sender = NO_SENDER}, NULL);
     if (request->owner == worker->core->id)
         return;
     worker->counters.commands_remote++;
     if (request->conn)
         request->conn->has_hopped = true;
+}
+
+void gf_batch_riders_retry(struct gf_worker *worker)
+{
+    struct gf_buf waiting = worker->batching->waiting;
+
+    worker->batching->waiting = (struct gf_buf){0};
+    for (size_t at = 0; at < waiting.size; at += sizeof(void *))
+        gf_batching_carry(worker, *(void **)(void *)(waiting.data + at));
+    gf_buf_deinit(&waiting);
 }
 
 void gf_batching_start(struct gf_worker *worker, struct gf_request *request)
@@ -82,7 +93,7 @@ bool gf_batching_add_participants(struct gf_worker *worker, struct gf_participan
     const struct gf_txn_terms *terms = participants->terms;
 
     for (const struct gf_participant *p = participants; p < participants + count; p++) {
-        if (p->is_in_set && !gf_batch_fits_at(worker, p->message.to))
+        if (p->is_in_set && !gf_batching_has_room(worker, p->message.to))
             return false;
     }
     for (struct gf_participant *p = participants; p < participants + count; p++) {

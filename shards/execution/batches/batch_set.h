@@ -60,7 +60,7 @@ struct gf_batch_result {
 /* A request or a participant that travels with a batch, and runs behind its rows. */
 struct gf_rider {
     struct gf_message *message;
-    uint64_t sender;     /* its client or transaction, or 0: all of one are turned back, or none */
+    uint64_t sender;     /* its client or transaction: all of one are turned back, or none */
     uint32_t keys_first; /* in gf_core_batch.rider_hashes; of those that must meet no intent */
     uint32_t keys_count;
     bool wants_all; /* ... or all keys */
@@ -227,10 +227,6 @@ void gf_batch_settled(struct gf_worker *worker, struct gf_message *message);
 /* gf_batch_answer_early - hands out the first replies of spans that still wait for some core. */
 void gf_batch_answer_early(struct gf_worker *worker, const struct gf_batch_set *set);
 
-/* gf_batch_adopt - the request of a result belongs to this core from now on. */
-struct gf_request *gf_batch_adopt(struct gf_worker *worker, const struct gf_request *place,
-                                  struct gf_bytes result);
-
 /* gf_batch_insert - the next reply of a span is that of `request`. */
 void gf_batch_insert(struct gf_request *place, struct gf_request *request);
 
@@ -241,6 +237,9 @@ struct gf_request *gf_batch_request(struct gf_worker *worker, const struct gf_ba
 
 /* gf_batch_span_end - all its replies are handed out. */
 void gf_batch_span_end(struct gf_worker *worker, struct gf_batch_span *span);
+
+/* gf_batch_riders_retry - batches are back, so there may be room for requests that wait for it. */
+void gf_batch_riders_retry(struct gf_worker *worker);
 
 /* gf_batch_riders_run - on the owner, behind the rows. gf_batch_riders_home - when it is back. */
 void gf_batch_riders_run(struct gf_worker *worker, struct gf_core_batch *batch,

@@ -59,7 +59,7 @@ static bool split_plan(struct split *split, const struct gf_worker *worker,
         struct part *part;
 
         if (core == GF_NOT_HERE || numbers[core] == 0) {
-            if (!gf_batch_fits_at(worker, core))
+            if (!gf_batching_has_room(worker, core))
                 return false;
             split->parts[split->parts_count++] = (struct part){.core = core};
             numbers[core] = (uint16_t)split->parts_count;

@@ -236,7 +236,7 @@ __attribute__((noinline)) struct gf_core_batch *gf_batch_create(struct gf_batchi
     return batch;
 }
 
-bool gf_batch_fits_at(const struct gf_worker *worker, uint16_t core)
+bool gf_batching_has_room(const struct gf_worker *worker, uint16_t core)
 {
     const struct gf_batch_set *set = worker->batching->set;
 
@@ -259,7 +259,7 @@ static bool one_key_may_join(struct gf_conn *conn, const struct gf_ahead *ahead,
 
     return ahead->located && gf_batch_admits(conn, ahead) &&
            ahead->parsed.size <= GF_REQUEST_LARGE && !gf_command_is_strict(ahead->command) &&
-           gf_batch_fits_at(worker, worker->homes[ahead->partition]) &&
+           gf_batching_has_room(worker, worker->homes[ahead->partition]) &&
            (!((ahead->command->flags & GF_WRITE) || is_strict) || gf_order_join(conn, ahead));
 }
 

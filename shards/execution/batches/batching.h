@@ -60,13 +60,14 @@ uint32_t gf_batching_add(struct gf_conn *conn, const struct gf_ahead *ahead, uin
  * Returns false: not now. */
 bool gf_batching_leave(struct gf_conn *conn, const struct gf_ahead *ahead);
 
-/* gf_batching_add_request - the last request of its connection rides to its owner, where there is
+/* gf_batching_has_room - that core can take a batch of the open set; never GF_NOT_HERE.
+ * gf_batching_add_request - the last request of its connection rides to its owner, where there is
  * room. It names keys. */
 bool gf_batching_has_room(const struct gf_worker *worker, uint16_t core);
 void gf_batching_add_request(struct gf_request *request);
 
 /* gf_batching_carry - the same for a request that names no key: a job, a stop of SCAN, or the reads
- * of another node. No intent turns it back.
+ * of another node. No intent turns it back. Without room it waits, in order.
  * gf_batching_start - ... but one for this core arrives at once. */
 void gf_batching_carry(struct gf_worker *worker, struct gf_request *request);
 void gf_batching_start(struct gf_worker *worker, struct gf_request *request);

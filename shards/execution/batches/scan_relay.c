@@ -72,10 +72,7 @@ static bool may_go_on(struct gf_worker *worker, const struct gf_request *request
         gf_chain_is_cut(&request->reply) ||
         relay->stops >= worker->server->router.runs_count + STOPS_MORE)
         return false;
-    if (!request->caller.one_core && worker->homes[next_partition(worker, relay)] == GF_NOT_HERE)
-        return false;
-    return gf_batching_has_room(worker,
-                                worker->server->router.owners[next_partition(worker, relay)]);
+    return request->caller.one_core || worker->homes[next_partition(worker, relay)] != GF_NOT_HERE;
 }
 
 void gf_scan_relay_begin(struct gf_conn *conn, struct gf_request *request)

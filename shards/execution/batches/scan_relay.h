@@ -7,7 +7,7 @@
  *
  * Each stop is an ordinary run of SCAN. The home core collects the keys from its answer. Partitions
  * are walked core by core (router.h), with one stop for about 2000 keys, and a few extra stops
- * behind locks. When those are used up, or a core has no room, SCAN answers with the keys found so
+ * behind locks. When those are used up, SCAN answers with the keys found so
  * far.
  *
  * The connection is held meanwhile, so that the rest of its pipeline cannot overtake a later stop.

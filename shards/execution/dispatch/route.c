@@ -152,25 +152,21 @@ static struct gf_worker *owner_at_hand(struct gf_conn *conn, const struct gf_ahe
 
 /* SCAN, or a command on all keys of a core. Later commands would pass it, so they wait. SORT with
  * patterns is a job, which lets readers pass between its slices. */
-static bool start_on_partitions(struct gf_conn *conn, const struct gf_ahead *ahead,
+static void start_on_partitions(struct gf_conn *conn, const struct gf_ahead *ahead,
                                 const struct gf_bytes *words, struct gf_plan *plan)
 {
-    struct gf_worker *worker = conn->worker;
     struct gf_request *request;
 
     if (ahead->command->finds_more) {
-        worker->request_hooks->start_command(request_make(conn, ahead, words), plan);
-        return true;
+        conn->worker->request_hooks->start_command(request_make(conn, ahead, words), plan);
+        return;
     }
-    if (!gf_batching_has_room(worker, plan->core))
-        return false;
     request = request_for_owner(conn, ahead, words, plan);
     if (ahead->command->flags & GF_CURSOR)
         gf_scan_relay_begin(conn, request);
-    gf_batching_start(worker, request);
+    gf_batching_start(conn->worker, request);
     if (conn->requests_count > 0 && !conn->held)
         gf_conn_drain(conn);
-    return true;
 }
 
 static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead,
@@ -184,8 +180,10 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
         run_at_once(conn, owner, ahead, words, plan);
         return true;
     }
-    if (plan->keys_count == 0)
-        return start_on_partitions(conn, ahead, words, plan);
+    if (plan->keys_count == 0) {
+        start_on_partitions(conn, ahead, words, plan);
+        return true;
+    }
     if (gf_batching_add(conn, ahead, 1) == 1)
         return true;
     if (ahead->parsed.size > GF_REQUEST_LARGE) /* for the copy; its owner may refuse it */

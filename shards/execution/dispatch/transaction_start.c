@@ -66,11 +66,8 @@ static void exec_here(struct gf_conn *conn, const struct gf_command *exec)
 }
 
 /* Of plain commands. A job runs on the core of its keys, if that is one: its commit is cheapest
- * there. But monitors see a connection's commands in order only if they come from its own core.
- *
- * Returns    false: not now
- */
-static bool exec_route(struct gf_conn *conn, const struct gf_command *exec, struct gf_plan *plan)
+ * there. But monitors see a connection's commands in order only if they come from its own core. */
+static void exec_route(struct gf_conn *conn, const struct gf_command *exec, struct gf_plan *plan)
 {
     struct gf_worker *worker = conn->worker;
     bool spans = gf_plan_spans(plan, conn->transaction->flags);
@@ -82,16 +79,13 @@ static bool exec_route(struct gf_conn *conn, const struct gf_command *exec, stru
     if (is_here && (plan->keys_count == 0 || gf_plan_is_free(plan, &worker->locks)) &&
         !must_pause(conn)) {
         exec_here(conn, exec);
-        return true;
+        return;
     }
     conn->has_hopped |= plan->cores_count > 1;
-    if (!gf_batching_has_room(worker, owner))
-        return false;
     request = request_make(conn, exec);
     request->owner = owner;
     gf_conn_hold(conn);
     worker->request_hooks->start_command(request, plan);
-    return true;
 }
 
 bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, struct gf_bytes word)
@@ -99,7 +93,6 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
     struct gf_worker *worker = conn->worker;
     struct gf_transaction *transaction = conn->transaction;
     enum gf_batching_result joined;
-    bool started;
     struct gf_plan plan;
 
     if (!transaction->exec_word)
@@ -126,7 +119,7 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
         return joined == GF_BATCHING_JOINED;
     gf_plan_init(&plan, worker, exec);
     gf_transaction_plan(&plan, transaction);
-    started = exec_route(conn, exec, &plan);
+    exec_route(conn, exec, &plan);
     gf_plan_deinit(&plan);
-    return started;
+    return true;
 }

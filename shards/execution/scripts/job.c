@@ -221,7 +221,7 @@ static bool may_start(struct gf_conn *conn, const struct gf_eval *script, uint16
         gf_pause_hold(conn);
         return false;
     }
-    return !is_throttled(conn, script) && gf_batching_has_room(worker, core);
+    return !is_throttled(conn, script);
 }
 
 /* Its participants take all its keys, and nothing of its connection runs beside it. */

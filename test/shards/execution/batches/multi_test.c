@@ -10,7 +10,7 @@
 
 TestSuite(multi, .init = pair_start, .fini = pair_end, .timeout = 60);
 
-#define CROWD 5 /* clients: with GETS_EACH, more than the credits of a pair of cores */
+#define CROWD 5 /* clients: with GETS_EACH, more than the places of a ring */
 #define GETS_EACH 1000
 
 Test(multi_crowd, gives_locks_back_when_everybody_else_waits_for_them, .timeout = 60)

@@ -148,7 +148,8 @@ Test(monitor, with_missing_lines_is_closed)
     node_client_close(&watcher);
 }
 
-#define CROWD 5 /* clients: with GETS_EACH, more than the credits of a pair of cores */
+#define CROWD 5   /* clients */
+#define TURNS 100 /* more than the sets that a core may have at another */
 #define GETS_EACH 1000
 
 /* Commands that find no room on the way to their core come again and again. */
@@ -162,15 +163,16 @@ Test(monitor, sees_a_command_once_though_it_had_to_wait_for_room)
     uint32_t lines = 0;
 
     node_key(&node, 1, 0, far);
-    for (int i = 0; i < GETS_EACH; i++)
+    for (int i = 0; i < GETS_EACH / TURNS; i++)
         size += (size_t)snprintf(text + size, sizeof(text) - size, "GET %s\r\n", far);
     watcher_open(&watcher, 0);
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < CROWD; i++)
         node_client_open(&clients[i], &node, 0);
-        node_client_send(&clients[i], text);
-    }
-    for (int i = 0; i < 20; i++)
+    for (int turn = 0; turn < TURNS; turn++) {
+        for (int i = 0; i < CROWD; i++)
+            node_client_send(&clients[i], text);
         node_turn(&node, 0); /* core 1 takes nothing */
+    }
     node_turn_all(&node, 200);
     for (int i = 0; i < 50; i++) {
         node_client_read(&watcher);
