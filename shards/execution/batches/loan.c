@@ -7,8 +7,8 @@
 #include "shards/execution/run/readers.h"
 #include "shards/worker.h"
 
-void gf_loan_begin(struct gf_worker *worker, const uint16_t *partitions, uint32_t count,
-                   uint16_t borrower)
+static void loan_begin(struct gf_worker *worker, const uint16_t *partitions, uint32_t count,
+                       uint16_t borrower)
 {
     for (uint32_t i = 0; i < count; i++)
         worker->partitions[partitions[i]]->owner = borrower;
@@ -34,7 +34,7 @@ static void waiters_serve(struct gf_worker *worker)
 
 const struct gf_txn_hooks gf_loan_txn_hooks = {
     .post = gf_batching_add_participants,
-    .lend = gf_loan_begin,
+    .lend = loan_begin,
     .take_back = gf_loan_end,
     .stepped = waiters_serve,
 };

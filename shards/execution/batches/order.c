@@ -168,7 +168,7 @@ enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahea
     const struct gf_conn_order *order = &conn->order;
     const struct gf_command *command;
 
-    if (order->has_lone)
+    if (order->has_lone && !is_exempt(conn))
         return wait_for_all(conn);
     if (order->waves && !gf_waves_are_first(conn))
         return GF_ORDER_GO;

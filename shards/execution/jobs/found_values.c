@@ -5,7 +5,6 @@
 #include "modules/keyspace/stub.h"
 #include "shards/base/partitions/command_run.h"
 #include "shards/execution/jobs/job_fiber.h"
-#include "shards/execution/jobs/row_job.h"
 #include "shards/execution/run/slice.h"
 #include "shards/server.h"
 #include "shards/storage/cold/command.h"
@@ -120,7 +119,6 @@ void gf_found_values_init(struct gf_worker *worker)
 {
     if (!worker->cold)
         return;
-    worker->slicing.stacks.free_max = GF_ROW_READERS_MAX;
     worker->heap->stubs->page_in = found_page_in;
     worker->heap->stubs->walk = values_walk;
 }

@@ -91,7 +91,8 @@ bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request)
     return gf_row_job_start(worker, request, is_cold);
 }
 
-void gf_request_let_go(struct gf_worker *worker, struct gf_request *request)
+/* Unlocks the keys that it holds, if any. */
+static void request_let_go(struct gf_worker *worker, struct gf_request *request)
 {
     if (!request->holds)
         return;
@@ -198,7 +199,7 @@ void gf_request_ran(struct gf_worker *worker, struct gf_request *request)
     if (request->row.is_part)
         gf_worker_stats_of(worker, request->command)->duration_ns += request->duration_ns;
     request->holds &= !exec;
-    gf_request_let_go(worker, request);
+    request_let_go(worker, request);
     request_finish(worker, request);
     if (exec)
         gf_exec_rows_ran(exec);

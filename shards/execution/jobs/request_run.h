@@ -45,9 +45,6 @@ void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
  * So a query must wait for what it writes. */
 void gf_request_foresee(struct gf_worker *worker, const struct gf_request *request);
 
-/* gf_request_let_go - unlock the keys that it holds, if any. */
-void gf_request_let_go(struct gf_worker *worker, struct gf_request *request);
-
 /* gf_request_return - on the owner: it is done, and goes home. */
 void gf_request_return(struct gf_worker *worker, struct gf_request *request);
 

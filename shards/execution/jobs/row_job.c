@@ -12,6 +12,8 @@
 #include "shards/storage/cold/command.h"
 #include "shards/worker.h"
 
+#define READERS_MAX 128u /* of one core; its file takes no more reads at once */
+
 struct row_job {
     struct gf_slice slice;
     struct gf_request *request;
@@ -233,13 +235,15 @@ bool gf_row_job_start(struct gf_worker *worker, struct gf_request *request, bool
     job->is_cold = is_cold;
     if (is_cold && !values_find(job))
         return job_refuse(job);
-    if (is_cold && slicing->readers_count == GF_ROW_READERS_MAX) {
+    if (is_cold && slicing->readers_count == READERS_MAX) {
         job->has_queued = true;
         gf_list_push_back(&slicing->readers_queue, &job->slice.link);
         return false;
     }
     job->is_starting = true;
     slicing->readers_count += is_cold;
+    if (is_cold)
+        slicing->stacks.free_max = READERS_MAX;
     if (!gf_slice_start(&job->slice, job_main, job)) {
         slicing->readers_count -= is_cold;
         return only_pages_in(job) ? job_refuse(job) : job_run_without_fiber(job);

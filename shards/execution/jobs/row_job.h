@@ -2,14 +2,12 @@
  * later rows on those keep their order behind it, and all others go on.
  *
  * On its fiber, it waits for its values from disk, and then runs; in slices if it is long.
- * Thousands of rows may need the disk at once. Beyond GF_ROW_READERS_MAX, they queue before they
+ * Thousands of rows may need the disk at once. Beyond 128, they queue before they
  * begin.
  */
 #pragma once
 
 #include <stdbool.h>
-
-#define GF_ROW_READERS_MAX 128u /* of one core; its file takes no more reads at once */
 
 struct gf_request;
 struct gf_worker;
