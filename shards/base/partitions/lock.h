@@ -24,8 +24,9 @@
  * For the same reason it is not in the way of the claims that it has passed itself.
  *
  * (1) `changes` marks a command that changes several keys, or one core after the other, or that
- * later commands of its pipeline may pass. A `names` claim waits for it, so as not to see half. (2) Such commands could follow each other
- * without end. So after GF_LOCK_PASSES of them, unplaced newcomers wait behind it.
+ * later commands of its pipeline may pass. A `names` claim waits for it, so as not to see half. (2)
+ * Such commands could follow each other without end. So after GF_LOCK_PASSES of them, unplaced
+ * newcomers wait behind it.
  *
  * `reads` is what a read-only command keeps of its claim on whole partitions (gf_locks_keep_keys).
  * Readers of keys and `names` claims pass it. Writers wait.

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/mesh.h"
+#include "core/multicast.h"
 #include "modules/registry.h"
 #include "support/pair_fixture.h"
 #include "support/random.h"
@@ -334,4 +335,28 @@ Test(multi, runs_no_earlier_than_the_clock_of_what_is_lent)
     cr_assert_eq(gf_mesh_poll(node_enter(&node, 0)->core), 1);
     node_client_expect(&client, ":0\r\n");
     node_client_close(&client);
+}
+
+/* Each turn posts a set, and core 1 takes none of them. */
+Test(multi_crowd, jobs_keep_their_order_while_their_core_has_no_room, .timeout = 60)
+{
+    enum { COUNT = 100 };
+    struct node_client sender;
+    char key[16], answer[16];
+
+    node_start(&node, 2, NULL);
+    node_key(&node, 1, 0, key);
+    node_client_open(&sender, &node, 0);
+    for (int i = 0; i < COUNT; i++) {
+        node_client_format(&sender, "EVAL \"return redis.call('incr', KEYS[1])\" 1 %s\r\n", key);
+        node_turn(&node, 0);
+    }
+    cr_assert_eq(sender.conn->requests_count, COUNT);
+    cr_assert_not(gf_multicast_can_add(node_worker(&node, 0)->core, 1));
+    for (int i = 1; i <= COUNT; i++) {
+        snprintf(answer, sizeof(answer), ":%d\r\n", i);
+        node_client_expect(&sender, answer);
+    }
+    node_client_close(&sender);
+    node_end(&node);
 }
