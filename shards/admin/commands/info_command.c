@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "core/assert.h"
-#include "modules/command/command.h"
 #include "shards/admin/commands/info.h"
 #include "shards/admin/commands/sentinel_command.h"
 #include "shards/base/settings/settings.h"

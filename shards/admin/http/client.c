@@ -2,7 +2,6 @@
 #include "shards/admin/http/client.h"
 
 #include "core/alloc.h"
-#include "core/text.h"
 #include "shards/admin/http/guard.h"
 #include "shards/admin/http/login.h"
 #include "shards/admin/http/result.h"

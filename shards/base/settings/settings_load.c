@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "core/alloc.h"
-#include "core/assert.h"
 #include "core/buf.h"
 #include "core/driver.h"
 #include "core/error.h"

@@ -4,7 +4,6 @@
 #include "core/alloc.h"
 #include "modules/trait.h"
 #include "shards/base/placement/directory.h"
-#include "shards/base/placement/wire_format.h"
 #include "shards/cluster/routing/exec.h"
 #include "shards/cluster/routing/reads.h"
 #include "shards/cluster/routing/state.h"

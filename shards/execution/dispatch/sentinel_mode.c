@@ -1,7 +1,6 @@
 /* The commands of sentinel-port. See sentinel_mode.h. */
 #include "shards/execution/dispatch/sentinel_mode.h"
 
-#include "modules/module.h"
 #include "modules/trait.h"
 #include "shards/base/users/history.h"
 #include "shards/execution/clients/conn.h"

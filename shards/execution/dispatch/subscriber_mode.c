@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "modules/module.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/envelope.h"
 

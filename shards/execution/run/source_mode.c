@@ -3,7 +3,6 @@
 
 #include "core/text.h"
 #include "shards/base/placement/local_map.h"
-#include "shards/execution/requests/request.h"
 #include "shards/worker.h"
 
 #define ERROR_HEAD_SIZE 64u /* bytes that tell one error from another */
