@@ -13,7 +13,6 @@
 #include "shards/worker.h"
 
 #define OWN_NODE GF_NODES_MAX /* its index in gf_read_round.nodes; the map may lack it */
-#define DIGITS_MAX 9u         /* of the size of a value in a batch */
 #define HEAD_SIZE_MAX 30u     /* bytes of three numbers */
 
 struct gf_read_part {
@@ -335,35 +334,13 @@ static struct gf_bytes rest_of(const struct gf_read_part *part)
     return (struct gf_bytes){part->read->replies.data + part->at, part->end - part->at};
 }
 
-static bool has_line_end(struct gf_bytes bytes, size_t at)
-{
-    return at + 2 <= bytes.size && bytes.data[at] == '\r' && bytes.data[at + 1] == '\n';
-}
-
-/* The size of a first line of this type with a small number; 0 if there is none. */
-static inline size_t header_parse(struct gf_bytes bytes, char type, size_t *ret_number)
-{
-    size_t number = 0, at = 1;
-
-    if (!gf_resp_is(bytes, type))
-        return 0;
-    for (; at < bytes.size && at <= DIGITS_MAX && (uint8_t)(bytes.data[at] - '0') <= 9; at++)
-        number = 10 * number + (size_t)(bytes.data[at] - '0');
-    *ret_number = number;
-    return at > 1 && (at == 2 || bytes.data[1] != '0') && has_line_end(bytes, at) ? at + 2 : 0;
-}
-
 /* Empty if there is none. */
 static struct gf_bytes element_take(struct gf_read_part *part)
 {
     struct gf_bytes rest = rest_of(part);
     struct gf_bytes element = {rest.data, 0};
-    size_t size = 0;
-    size_t header_size = header_parse(rest, '$', &size);
 
-    if (header_size > 0 && has_line_end(rest, header_size + size))
-        element.size = header_size + size + 2;
-    else if (!gf_resp_is(rest, GF_RESP_BOUNCE) && !gf_resp_is(rest, GF_RESP_PUSH))
+    if (!gf_resp_is(rest, GF_RESP_BOUNCE) && !gf_resp_is(rest, GF_RESP_PUSH))
         element = gf_resp_next(&rest);
     part->at += element.size;
     return element;
@@ -376,16 +353,16 @@ static bool split_merge(struct gf_read *read, const struct gf_queued *command,
 {
     bool is_sum = command->command->merge == GF_MERGE_SUM;
     uint32_t keys_count = gf_queued_keys_count(command);
-    size_t sum = 0;
+    uint64_t sum = 0;
 
     for (uint32_t found = 0; found < keys_count; found += (*parts)++->keys_count) {
-        size_t number = 0;
-        size_t size = header_parse(rest_of(*parts), is_sum ? ':' : '*', &number);
+        struct gf_bytes rest = rest_of(*parts);
+        int64_t number = gf_resp_number(rest);
 
-        if (size == 0 || (!is_sum && number != (*parts)->keys_count))
+        if (!gf_resp_is(rest, is_sum ? ':' : '*') || (!is_sum && number != (*parts)->keys_count))
             return false;
-        (*parts)->at += size;
-        sum += number;
+        (*parts)->at += (size_t)(gf_resp_body(rest).data - rest.data);
+        sum += (uint64_t)number;
     }
     if (is_sum) {
         gf_reply_int(reply, (int64_t)sum);
