@@ -120,7 +120,7 @@ static void rows_put(struct gf_conn *conn, const struct gf_transaction *transact
     batching->set->requests_size += transaction->size;
 }
 
-enum gf_batching_result gf_batching_add_exec(struct gf_conn *conn, const struct gf_command *exec)
+bool gf_batching_add_exec(struct gf_conn *conn, const struct gf_command *exec)
 {
     struct gf_transaction *transaction = conn->transaction;
     struct gf_worker *worker = conn->worker;
@@ -131,9 +131,9 @@ enum gf_batching_result gf_batching_add_exec(struct gf_conn *conn, const struct 
     if (!gf_batch_is_allowed(conn, GF_ATTENTION_MULTI) || !gf_batching_takes_exec(transaction) ||
         !owners_find(&owners, worker, transaction) ||
         (!owners.are_several && owners.first == worker->core->id))
-        return GF_BATCHING_NEVER;
+        return false;
     if (writes && !gf_batch_begin_joint_write(worker->batching))
-        return gf_batch_takes_joint_write(worker) ? GF_BATCHING_LATER : GF_BATCHING_NEVER;
+        return false;
     rows_put(conn, transaction);
     if (writes || gf_order_is_strict(conn))
         gf_order_note(conn, exec);
@@ -141,5 +141,5 @@ enum gf_batching_result gf_batching_add_exec(struct gf_conn *conn, const struct 
     worker->counters.commands_remote += !owners.are_several;
     transaction->exec = exec;
     worker->batching->span.transaction = gf_transaction_detach(conn);
-    return GF_BATCHING_JOINED;
+    return true;
 }

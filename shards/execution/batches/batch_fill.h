@@ -42,9 +42,8 @@ struct gf_core_batch *gf_batch_create(struct gf_batching *batching, uint16_t cor
 bool gf_batch_is_allowed(const struct gf_conn *conn, uint32_t harmless);
 bool gf_batch_admits(const struct gf_conn *conn, const struct gf_ahead *ahead);
 
-/* gf_batch_takes_joint_write - rows of one write may go to several cores, unless an epoch ends now.
- * gf_batch_begin_joint_write - with true, the set is open, and such a write must join it. */
-bool gf_batch_takes_joint_write(const struct gf_worker *worker);
+/* gf_batch_begin_joint_write - rows of one write may go to several cores. With true, the set is
+ * open, and such a write must join it. */
 bool gf_batch_begin_joint_write(struct gf_batching *batching);
 
 /* gf_batch_note_write - it has joined the open set. A blocked pop must not see two keys of one
@@ -62,9 +61,6 @@ void gf_batch_split_put(struct gf_conn *conn, const struct gf_batch_command *com
 
 /* gf_batch_split_add - returns false: it is no split command, or cannot join now. */
 bool gf_batch_split_add(struct gf_conn *conn, const struct gf_ahead *ahead);
-
-/* gf_batch_could_split - it is a split command that could join a set. */
-bool gf_batch_could_split(struct gf_conn *conn, const struct gf_ahead *ahead);
 
 /* Returns where the next bytes go. */
 static inline void *gf_batch_room(struct gf_buf *buf, size_t size)

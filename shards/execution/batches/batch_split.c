@@ -155,11 +155,3 @@ bool gf_batch_split_add(struct gf_conn *conn, const struct gf_ahead *ahead)
     conn->order.was_split = split.parts_count > 1;
     return true;
 }
-
-bool gf_batch_could_split(struct gf_conn *conn, const struct gf_ahead *ahead)
-{
-    const struct gf_batch_command command = gf_batch_command_of(conn->worker, ahead);
-
-    return gf_batch_admits(conn, ahead) && gf_batch_is_split(&command) &&
-           gf_batch_takes_joint_write(conn->worker);
-}

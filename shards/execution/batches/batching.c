@@ -109,7 +109,7 @@ static bool epoch_enter(struct gf_batching *batching)
 
 /* The logs must have epochs, so that a crash keeps all rows or none. A client that tracks keys by
  * broadcast gets those of one command in one message. */
-bool gf_batch_takes_joint_write(const struct gf_worker *worker)
+static bool takes_joint_write(const struct gf_worker *worker)
 {
     if (worker->record.on && !may_enter_epoch(worker))
         return false;
@@ -123,7 +123,7 @@ bool gf_batch_takes_joint_write(const struct gf_worker *worker)
 bool gf_batch_begin_joint_write(struct gf_batching *batching)
 {
     if (!(batching->set && batching->set->has_joint_write) &&
-        (!gf_batch_takes_joint_write(batching->worker) ||
+        (!takes_joint_write(batching->worker) ||
          (batching->worker->record.on && !epoch_enter(batching))))
         return false;
     gf_batch_set_open(batching);
@@ -321,12 +321,6 @@ bool gf_batching_may_begin(const struct gf_conn *conn)
 bool gf_batching_is_filling(const struct gf_worker *worker)
 {
     return worker->batching->span.place != NULL;
-}
-
-bool gf_batching_wait(struct gf_conn *conn, const struct gf_ahead *ahead)
-{
-    return (ahead->command->flags & GF_WRITE) && gf_epochs_are_closing(conn->worker) &&
-           gf_batch_is_allowed(conn, 0) && gf_batch_could_split(conn, ahead);
 }
 
 /* How many more keys the connection may have under way. */

@@ -37,12 +37,6 @@ struct gf_request;
 struct gf_transaction;
 struct gf_worker;
 
-enum gf_batching_result {
-    GF_BATCHING_JOINED,
-    GF_BATCHING_LATER, /* an epoch ends, for a moment: dispatch it again */
-    GF_BATCHING_NEVER, /* it must take another way */
-};
-
 void gf_batching_init(struct gf_worker *worker);
 void gf_batching_deinit(struct gf_worker *worker);
 
@@ -85,13 +79,9 @@ bool gf_batching_tie_span(struct gf_worker *worker);
 /* gf_batching_takes_exec - it watches no key, and each of its commands can be rows.
  *
  * gf_batching_add_exec - the connection's transaction joins the open set, and ends. It has been
- * admitted as a whole, and no request is under way. */
+ * admitted as a whole, and no request is under way. false: it must take another way. */
 bool gf_batching_takes_exec(const struct gf_transaction *transaction);
-enum gf_batching_result gf_batching_add_exec(struct gf_conn *conn, const struct gf_command *exec);
-
-/* gf_batching_wait - a command over several cores has not joined. Returns whether it is to come
- * again, rather than be a job. */
-bool gf_batching_wait(struct gf_conn *conn, const struct gf_ahead *ahead);
+bool gf_batching_add_exec(struct gf_conn *conn, const struct gf_command *exec);
 
 /* gf_batching_close - no more commands of the connection join for now. Call it before the
  * connection's dispatch ends, or does anything else. */

@@ -242,8 +242,6 @@ static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
     conn->has_hopped = true;
     if (run_borrowed(conn, ahead, words, plan) || gf_batching_add(conn, ahead, 1) == 1)
         return true;
-    if (gf_batching_wait(conn, ahead))
-        return false;
     if (conn->requests_count > 0) { /* a job keeps its order only with other jobs */
         gf_conn_drain(conn);
         return false;

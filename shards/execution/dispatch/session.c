@@ -216,7 +216,7 @@ static inline bool run_admitted(const struct gf_admission *a, const struct gf_ah
              (verdict = a->worker->request_hooks->route(conn, &admitted, a->words)) != GF_ADMIT_GO)
         ran = verdict == GF_ADMIT_PASSED;
     else if (GF_UNLIKELY(conn->transaction != NULL) && gf_command_is_exec(a->command))
-        ran = gf_transaction_exec(conn, a->command, a->words[0]);
+        gf_transaction_exec(conn, a->command, a->words[0]);
     else if (a->command->traits & (GF_RUNS_SCRIPT | GF_COMPOUND))
         ran = a->worker->request_hooks->script(conn, a->command, a->words, a->words_count);
     else if (a->command->traits & GF_PUBLISHES)

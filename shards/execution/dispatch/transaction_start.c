@@ -88,38 +88,35 @@ static void exec_route(struct gf_conn *conn, const struct gf_command *exec, stru
     worker->request_hooks->start_command(request, plan);
 }
 
-bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, struct gf_bytes word)
+void gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, struct gf_bytes word)
 {
     struct gf_worker *worker = conn->worker;
     struct gf_transaction *transaction = conn->transaction;
-    enum gf_batching_result joined;
     struct gf_plan plan;
 
     if (!transaction->exec_word)
         transaction->exec_word = gf_words_copy(&word, 1);
     if (transaction->broken) {
         answer_error(conn, exec, GF_MSG_EXEC_ABORTED);
-        return true;
+        return;
     }
     if ((transaction->flags & GF_GROWS) && !transaction->is_over_nodes &&
         !gf_worker_has_room(worker, transaction->size)) {
         gf_obstacle_note(worker, GF_OBSTACLE_MEMORY);
         answer_error(conn, exec, GF_MSG_EXEC_ABORTED_FOR);
-        return true;
+        return;
     }
     gf_list_splice_back(&transaction->watches, &conn->watches);
     if (transaction->needs_job || transaction->is_over_nodes) {
         gf_conn_hold(conn);
         (void)request_make(conn, exec);
         gf_transaction_start_job(transaction);
-        return true;
+        return;
     }
-    joined = gf_batching_add_exec(conn, exec);
-    if (joined != GF_BATCHING_NEVER)
-        return joined == GF_BATCHING_JOINED;
+    if (gf_batching_add_exec(conn, exec))
+        return;
     gf_plan_init(&plan, worker, exec);
     gf_transaction_plan(&plan, transaction);
     exec_route(conn, exec, &plan);
     gf_plan_deinit(&plan);
-    return true;
 }

@@ -55,11 +55,6 @@ bool gf_epochs_are_on(const struct gf_worker *worker)
     return atomic_load_explicit(&worker->server->epochs.current, memory_order_relaxed) != 0;
 }
 
-bool gf_epochs_are_closing(const struct gf_worker *worker)
-{
-    return atomic_load(&worker->server->epochs.closing);
-}
-
 /* ---- what is written ----------------------------------------------------------------------- */
 
 void gf_epoch_join(struct gf_worker *worker, uint64_t epoch)

@@ -101,9 +101,6 @@ void gf_epochs_start(struct gf_server *server);
 /* gf_epochs_are_on - no change over several cores keeps its locks until the disks have it. */
 bool gf_epochs_are_on(const struct gf_worker *worker);
 
-/* gf_epochs_are_closing - none can be entered, for a moment. */
-bool gf_epochs_are_closing(const struct gf_worker *worker);
-
 /* gf_epochs_tick - on every core; the first one ends an epoch now and then.
  * gf_epochs_limit - a batch of this core's log is on the disk: an epoch that is large ends. */
 void gf_epochs_tick(struct gf_worker *worker);

@@ -444,7 +444,7 @@ Test(durable, an_epoch_lasts_while_a_write_is_queued_and_keeps_nobody_waiting)
         node_turn_all(&node, 1);
     }
     cr_assert_eq(atomic_load(&epochs->current), epoch);
-    cr_assert_not(gf_epochs_are_closing(node_worker(&node, 0)));
+    cr_assert_not(atomic_load(&epochs->closing));
     node_client_expect(&client, ":1\r\n+OK\r\n");
     cr_assert_eq(node_worker(&node, 1)->epoch.tied, epoch);
     while (!gf_epochs_are_safe(node_worker(&node, 0), epoch))
