@@ -167,7 +167,7 @@ static const struct gf_library_hooks library_hooks = {
 static void (*const conn_leave[])(struct gf_conn *conn) = {
     gf_spread_conn_leave,
     gf_gate_leave,
-    gf_throttle_leave,
+    gf_conn_wake,
     gf_bulk_close,
     gf_waiters_leave,
     gf_pipeline_leave,
@@ -452,6 +452,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_stamps_stop(worker);
     gf_hints_deinit(worker);
     gf_timer_stop(worker->core, &worker->cork_timer);
+    gf_timer_stop(worker->core, &worker->throttle.rest);
     gf_timer_stop(worker->core, &worker->client_memory.recount);
     if (!worker->server->leaves_data || atomic_load(&worker->server->restarts))
         worker_free_data(worker);

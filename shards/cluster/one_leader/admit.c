@@ -20,7 +20,7 @@ static enum gf_admission_verdict refuse(const struct gf_admission *a, enum gf_me
 
 static enum gf_admission_verdict hold(struct gf_conn *conn)
 {
-    gf_list_push_back(&conn->worker->gate->waiting, &conn->gate_link);
+    gf_list_push_back(&conn->worker->gate->waiting, &conn->wait_link);
     gf_conn_hold(conn);
     return GF_ADMIT_LATER;
 }

@@ -18,7 +18,7 @@ struct gf_gate {
     uint64_t sync_ns;            /* when it last had no leader with too weak a durability */
     uint64_t access_ns;          /* ... or with another password */
     uint64_t leader_access;      /* gf_access_status of the last known leader; or 0 */
-    struct gf_list waiting;      /* gf_conn.gate_link: held until the next look at most */
+    struct gf_list waiting;      /* gf_conn.wait_link: held until the next look at most */
     struct gf_list upstreams;    /* gf_upstream.link; owned */
     uint32_t closing_count;      /* upstreams that only wait to be freed */
     uint32_t placeholders_count; /* see upstream.h */

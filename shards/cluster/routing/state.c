@@ -86,7 +86,7 @@ enum gf_admission_verdict gf_spread_drain(struct gf_conn *conn)
 enum gf_admission_verdict gf_spread_hold(struct gf_conn *conn)
 {
     gf_conn_hold(conn);
-    gf_list_push_back(&conn->worker->spread->waiting, &conn->gate_link);
+    gf_list_push_back(&conn->worker->spread->waiting, &conn->wait_link);
     return GF_ADMIT_LATER;
 }
 

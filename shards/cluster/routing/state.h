@@ -19,7 +19,7 @@ enum gf_announcement { GF_UNANNOUNCED, GF_ANNOUNCING, GF_ANNOUNCED };
 
 struct gf_spread {
     struct gf_worker *worker;
-    struct gf_list waiting;    /* gf_conn.gate_link: held until the next look */
+    struct gf_list waiting;    /* gf_conn.wait_link: held until the next look */
     struct gf_list remotes;    /* gf_remote.link; owned */
     struct gf_list outcomes;   /* of doubt.c, oldest first; owned */
     struct gf_list preparing;  /* of logged.c */

@@ -141,9 +141,9 @@ void gf_conn_release(struct gf_conn *conn)
 
 void gf_conn_wake(struct gf_conn *conn)
 {
-    if (gf_link_is_free(&conn->gate_link))
+    if (gf_link_is_free(&conn->wait_link))
         return;
-    gf_list_remove(&conn->gate_link);
+    gf_list_remove(&conn->wait_link);
     gf_conn_release(conn);
 }
 
@@ -152,7 +152,7 @@ void gf_conn_wake_all(struct gf_list *waiting)
     struct gf_link *link;
 
     while ((link = gf_list_peek_front(waiting)))
-        gf_conn_wake(gf_container(link, struct gf_conn, gate_link));
+        gf_conn_wake(gf_container(link, struct gf_conn, wait_link));
 }
 
 static void conn_free(struct gf_conn *conn)

@@ -129,21 +129,20 @@ struct gf_conn {
     struct gf_op resume; /* deferred: go on parsing `in`                         */
     struct gf_op closed; /* the driver's close                                   */
 
-    struct gf_link counted_link;  /* it holds buffers (client_memory.h) ... */
-    size_t counted_size;          /* ... of so many bytes, when it was last counted */
-    struct gf_link throttle_link; /* it is held for the log (throttle.h) */
-    uint64_t indexed_write_ns;    /* its last write beside a backlog (indexes/backlog.h); or 0 */
-    struct gf_link lobby_link;    /* it has no place as a client (lobby.h) */
-    uint8_t lobby_state;          /* enum gf_lobby_state */
-    struct gf_barrier *barrier;   /* `out` waits for invalidations; or NULL; owned */
-    struct gf_export *exporting;  /* since its first REPLCONF; or NULL; owned */
+    struct gf_link counted_link; /* it holds buffers (client_memory.h) ... */
+    size_t counted_size;         /* ... of so many bytes, when it was last counted */
+    uint64_t indexed_write_ns;   /* its last write beside a backlog (indexes/backlog.h); or 0 */
+    struct gf_link lobby_link;   /* it has no place as a client (lobby.h) */
+    uint8_t lobby_state;         /* enum gf_lobby_state */
+    struct gf_barrier *barrier;  /* `out` waits for invalidations; or NULL; owned */
+    struct gf_export *exporting; /* since its first REPLCONF; or NULL; owned */
 
     /* In a cluster (one_leader/, routing/). */
     struct gf_remote *remote;     /* what it has on other nodes; or NULL */
     struct gf_proposal *proposal; /* what its running command wants all nodes to run; or NULL */
     struct gf_upstream *upstream; /* its connection to the leader; or NULL   */
     uint8_t upstream_state;       /* enum gf_client_state: what it has there */
-    struct gf_link gate_link;     /* it is held for another node */
+    struct gf_link wait_link;     /* it is held for the log, or for another node */
 };
 
 /* gf_conn_open - a new client on this core. Takes the handle. */
@@ -167,7 +166,7 @@ void gf_conn_flush_later(struct gf_conn *conn);
  * commands that finish later are written by their owner straight to conn->reply. */
 void gf_conn_hold(struct gf_conn *conn);
 void gf_conn_release(struct gf_conn *conn);
-/* gf_conn_wake - releases it if it is in a list by its gate_link; gf_conn_wake_all - that list. */
+/* gf_conn_wake - releases it if it is in a list by its wait_link; gf_conn_wake_all - that list. */
 void gf_conn_wake(struct gf_conn *conn);
 void gf_conn_wake_all(struct gf_list *waiting);
 

@@ -9,26 +9,12 @@
 #define REST_MAX_NS 10000000u
 #define REST_PART 16u /* of the wait so far */
 
-void gf_throttle_leave(struct gf_conn *conn)
-{
-    struct gf_worker *worker = conn->worker;
-
-    if (gf_link_is_free(&conn->throttle_link))
-        return;
-    gf_list_remove(&conn->throttle_link);
-    if (gf_list_empty(&worker->throttle.conns))
-        gf_timer_stop(worker->core, &worker->throttle.rest);
-    gf_conn_release(conn);
-}
-
 static void rest_fired(struct gf_timer *timer)
 {
     struct gf_throttle *throttle = gf_container(timer, struct gf_throttle, rest);
-    struct gf_link *link;
 
     throttle->ended_ns = gf_core_here()->now_ns;
-    while ((link = gf_list_peek_front(&throttle->conns)))
-        gf_throttle_leave(gf_container(link, struct gf_conn, throttle_link));
+    gf_conn_wake_all(&throttle->conns);
 }
 
 static void rest_start(struct gf_worker *worker)
@@ -50,7 +36,7 @@ void gf_throttle_hold(struct gf_conn *conn)
 
     if (gf_list_empty(&worker->throttle.conns))
         rest_start(worker);
-    gf_list_push_back(&worker->throttle.conns, &conn->throttle_link);
+    gf_list_push_back(&worker->throttle.conns, &conn->wait_link);
     gf_conn_hold(conn);
 }
 

@@ -14,8 +14,8 @@
 struct gf_conn;
 
 struct gf_throttle {
-    struct gf_list conns; /* gf_conn.throttle_link, oldest first */
-    struct gf_timer rest; /* runs while there are any */
+    struct gf_list conns; /* gf_conn.wait_link, oldest first */
+    struct gf_timer rest; /* runs at least while there are any */
     uint64_t settled;     /* position of the log at the last rest */
     uint64_t since_ns;    /* when writes began to wait at that position */
     uint64_t ended_ns;    /* of the last rest */
@@ -25,6 +25,3 @@ void gf_throttle_init(struct gf_throttle *throttle);
 
 /* gf_throttle_hold - hold the connection until the rest is over. */
 void gf_throttle_hold(struct gf_conn *conn);
-
-/* gf_throttle_leave - it waits no more; fine if it did not. */
-void gf_throttle_leave(struct gf_conn *conn);
