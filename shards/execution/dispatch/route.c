@@ -92,16 +92,12 @@ void gf_route_to_slices(struct gf_conn *conn, struct gf_worker *owner, const str
 /* Its keys are here, and have values large enough for slices. A command that may postpone itself
  * decides that later. */
 static bool is_long(const struct gf_conn *conn, const struct gf_ahead *ahead,
-                    const struct gf_bytes *words, struct gf_plan *plan)
+                    const struct gf_bytes *words)
 {
-    const struct gf_command *command = ahead->command;
-
-    if (GF_LIKELY(!(command->flags & GF_SLICED)) || gf_command_may_postpone(command))
-        return false;
-    if (plan->keys_count == 0) /* SORT with BY; what it names is large */
-        return gf_slice_is_worth(conn->worker, command, conn->session.db, words,
-                                 ahead->parsed.words_count);
-    return gf_slice_plan_is_worth(conn->worker, plan, conn->session.db);
+    return GF_UNLIKELY(ahead->command->flags & GF_SLICED) &&
+           !gf_command_may_postpone(ahead->command) &&
+           gf_slice_is_worth(conn->worker, ahead->command, conn->session.db, words,
+                             ahead->parsed.words_count);
 }
 
 /* As `owner`, which has all partitions of the plan. */
@@ -135,7 +131,7 @@ static struct gf_worker *owner_at_hand(struct gf_conn *conn, const struct gf_ahe
         return NULL;
     if (plan->core == worker->core->id)
         return conn->batched_count == 0 && gf_plan_is_free(plan, &worker->locks) &&
-                       !is_long(conn, ahead, words, plan)
+                       !is_long(conn, ahead, words)
                    ? worker
                    : NULL;
     if (ahead->located || plan->keys_count == 0 || ahead->parsed.size > GF_REQUEST_LARGE ||
@@ -219,7 +215,7 @@ static bool run_borrowed(struct gf_conn *conn, const struct gf_ahead *ahead,
 
     if (!gf_borrow_begin(&borrow, conn, plan))
         return false;
-    runs = !is_long(conn, ahead, words, plan) && !is_cold(conn, ahead, words);
+    runs = !is_long(conn, ahead, words) && !is_cold(conn, ahead, words);
     if (runs) {
         run_at_once(conn, conn->worker, ahead, words, plan);
         conn->worker->counters.commands_local--;

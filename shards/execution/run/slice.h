@@ -34,7 +34,6 @@
 #include "shards/storage/log/draft.h"
 
 struct gf_command;
-struct gf_plan;
 struct gf_run;
 struct gf_worker;
 
@@ -77,8 +76,8 @@ struct gf_slicing {
     struct gf_fibers stacks;       /* of rows; scripts need larger ones */
     struct gf_list waiting;        /* gf_slice.link of long jobs, whose turn is next first */
     uint32_t resting_count;        /* that join them when a timer fires */
-    struct gf_list readers_queue; /* gf_slice.link of rows that need the disk ... */
-    uint32_t readers_count; /* ... and wait for one of these to end (row_job.h) */
+    struct gf_list readers_queue;  /* gf_slice.link of rows that need the disk ... */
+    uint32_t readers_count;        /* ... and wait for one of these to end (row_job.h) */
     struct gf_slice *running;      /* on the fiber that is entered; or NULL          */
     struct gf_untouched untouched; /* of the command that runs, on a fiber or not */
     struct gf_op op;               /* deferred while anybody waits                   */
@@ -88,9 +87,6 @@ struct gf_slicing {
  * partitions of its keys must be on this core. */
 bool gf_slice_is_worth(const struct gf_worker *worker, const struct gf_command *command,
                        uint32_t db, const struct gf_bytes *words, uint32_t count);
-
-/* gf_slice_plan_is_worth - the same, for keys that a plan has already located. */
-bool gf_slice_plan_is_worth(const struct gf_worker *worker, struct gf_plan *plan, uint32_t db);
 
 /* Called on the fiber: */
 

@@ -4,7 +4,6 @@
 #include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "shards/base/partitions/keys.h"
-#include "shards/execution/requests/plan.h"
 #include "shards/execution/run/slice.h"
 #include "shards/server.h"
 #include "shards/storage/cold/command.h"
@@ -27,21 +26,6 @@ static uint64_t key_elements(const struct gf_worker *worker, const struct gf_com
     type = gf_registry_types(worker->plugins->registry)[gf_object_type(object)];
     return command->flags & GF_WRITE ? gf_type_copy_steps(type, object)
                                      : gf_type_steps(type, object);
-}
-
-bool gf_slice_plan_is_worth(const struct gf_worker *worker, struct gf_plan *plan, uint32_t db)
-{
-    const uint64_t *hashes = gf_plan_hashes(plan);
-    uint64_t elements = 0;
-
-    if (!hashes)
-        return false;
-    if (GF_UNLIKELY(worker->settings.command_slice_elements > 0))
-        return true;
-    for (uint32_t i = 0; i < plan->keys_count && elements <= GF_SLICE_ELEMENTS; i++)
-        elements += key_elements(worker, plan->command, worker->partitions[plan->partitions[i]], db,
-                                 hashes[i], plan->words[plan->key_words[i]]);
-    return elements > GF_SLICE_ELEMENTS;
 }
 
 bool gf_slice_is_worth(const struct gf_worker *worker, const struct gf_command *command,
