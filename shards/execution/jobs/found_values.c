@@ -14,43 +14,26 @@
 
 /* ---- keys that a command finds --------------------------------------------------------------- */
 
-struct wait {
-    struct gf_page_in in; /* or only its fetch */
-    struct gf_slice *slice;
-};
-
-static void wait_fetched(struct gf_fetch *fetch)
-{
-    gf_slice_wake(gf_container(fetch, struct wait, in.fetch)->slice);
-}
-
-static struct wait wait_of(struct gf_worker *worker, const struct gf_exec *x)
-{
-    return (struct wait){.in = {.worker = worker, .fetch.done = wait_fetched},
-                         .slice = gf_slice_of_exec(worker, x)};
-}
-
 static bool found_page_in(struct gf_exec *x, struct gf_found_keys *keys)
 {
     struct gf_worker *worker = gf_worker_of(gf_core_here());
-    struct wait wait = wait_of(worker, x);
-    struct gf_page_in *in = &wait.in;
-    struct gf_slice *slice = wait.slice;
+    struct gf_slice *slice = gf_slice_of_exec(worker, x);
+    struct gf_page_in in = gf_slice_page_in(worker, slice);
     struct gf_bytes key;
 
     if (!slice)
         return true;
-    in->no_touch = slice->inner->caller.no_touch;
-    in->must_run = slice->must_run || gf_cold_is_copying(worker, x->command->flags);
+    in.no_touch = slice->inner->caller.no_touch;
+    in.must_run = slice->must_run || gf_cold_is_copying(worker, x->command->flags);
     while (keys->next(keys, &key)) {
-        gf_page_in_add_key(in, x->db, key);
-        if (!gf_page_in_fits(in, 0)) {
-            (void)gf_page_in_trim(in, 0);
+        gf_page_in_add_key(&in, x->db, key);
+        if (!gf_page_in_fits(&in, 0)) {
+            (void)gf_page_in_trim(&in, 0);
             return false;
         }
     }
-    while (!gf_page_in_step(in)) {
-        while (gf_page_in_is_waiting(in))
+    while (!gf_page_in_step(&in)) {
+        while (gf_page_in_is_waiting(&in))
             gf_slice_pause(slice, GF_SLICE_UNTIL_WOKEN);
     }
     return true;
@@ -91,9 +74,9 @@ static void values_walk(struct gf_exec *x, struct gf_keyspace *keyspace,
 {
     struct gf_worker *worker = gf_worker_of(gf_core_here());
     struct gf_worker *home = home_of(worker->server, keyspace);
-    struct wait wait = wait_of(worker, x);
-    struct gf_slice *slice = wait.slice;
-    struct gf_fetch *fetch = &wait.in.fetch;
+    struct gf_slice *slice = gf_slice_of_exec(worker, x);
+    struct gf_page_in in = gf_slice_page_in(worker, slice); /* only for its fetch */
+    struct gf_fetch *fetch = &in.fetch;
     struct window window = {
         .hash_seed = worker->server->hash_seed, .visit = visit, .context = context};
 

@@ -75,6 +75,16 @@ void gf_slice_wake(struct gf_slice *slice)
     slice->is_woken = true;
 }
 
+static void page_in_fetched(struct gf_fetch *fetch)
+{
+    gf_slice_wake(gf_container(fetch, struct gf_page_in, fetch)->slice);
+}
+
+struct gf_page_in gf_slice_page_in(struct gf_worker *worker, struct gf_slice *slice)
+{
+    return (struct gf_page_in){.worker = worker, .slice = slice, .fetch.done = page_in_fetched};
+}
+
 /* ---- long jobs ------------------------------------------------------------------------------- */
 
 static void long_queue(struct gf_slice *slice)

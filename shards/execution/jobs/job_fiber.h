@@ -2,6 +2,7 @@
 #pragma once
 
 #include "shards/execution/run/slice.h"
+#include "shards/storage/cold/page_in.h"
 
 void gf_slicing_init(struct gf_worker *worker);
 void gf_slicing_deinit(struct gf_worker *worker);
@@ -18,6 +19,9 @@ void gf_slice_go_on(struct gf_slice *slice);
 
 /* gf_slice_wake - never within this call. Also from any fiber. */
 void gf_slice_wake(struct gf_slice *slice);
+
+/* gf_slice_page_in - an empty page-in, whose fetch wakes the job. */
+struct gf_page_in gf_slice_page_in(struct gf_worker *worker, struct gf_slice *slice);
 
 /* gf_slice_set_long - others should expect to wait for it. */
 void gf_slice_set_long(struct gf_slice *slice, bool is_long);

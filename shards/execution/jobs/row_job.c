@@ -98,11 +98,6 @@ static bool job_refuse(struct row_job *job)
     return true;
 }
 
-static void values_fetched(struct gf_fetch *fetch)
-{
-    gf_slice_wake(&gf_container(fetch, struct row_job, in.fetch)->slice);
-}
-
 /* Returns whether they fit. */
 static bool values_find(struct row_job *job)
 {
@@ -110,10 +105,9 @@ static bool values_find(struct row_job *job)
     uint32_t others_count = request->row.others_count;
     struct gf_page_in *in = &job->in;
 
+    *in = gf_slice_page_in(job->slice.worker, &job->slice);
     /* The other rows of a write have run. Those of a read are taken to need as much as this one. */
-    *in = (struct gf_page_in){.worker = job->slice.worker,
-                              .must_run = request->row.is_in_exec && gf_request_writes(request),
-                              .fetch.done = values_fetched};
+    in->must_run = request->row.is_in_exec && gf_request_writes(request);
     keys_add(request, in);
     return (others_count > 0 && gf_request_writes(request)) ||
            gf_page_in_fits(in, in->size * others_count);

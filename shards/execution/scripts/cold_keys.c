@@ -14,40 +14,35 @@
 #define KEPT_SIZE_MAX (2u << 20)
 #define KEPT_SIZE_EAGER 100u
 
-struct wait {
-    struct gf_page_in in;
-    struct gf_batch *batch;
-};
-
-static void wait_fetched(struct gf_fetch *fetch)
+static struct gf_batch *batch_of(const struct gf_page_in *in)
 {
-    gf_hold_wake(&gf_container(fetch, struct wait, in.fetch)->batch->hold);
+    return gf_container(in->slice, struct gf_batch, hold.slice);
 }
 
-static struct wait wait_of(struct gf_batch *batch)
+static struct gf_page_in page_in_of(struct gf_batch *batch)
 {
-    return (struct wait){.in = {.worker = batch->hold.worker,
-                                .no_touch = batch->job->request->caller.no_touch,
-                                .fetch.done = wait_fetched},
-                         .batch = batch};
+    struct gf_page_in in = gf_slice_page_in(batch->hold.worker, &batch->hold.slice);
+
+    in.no_touch = batch->job->request->caller.no_touch;
+    return in;
 }
 
-static void wait_add_call(struct wait *wait, const struct gf_call *call)
+static void page_in_add_call(struct gf_page_in *in, const struct gf_call *call)
 {
     const struct gf_cold_command command = {.row = call->command,
                                             .words = call->words,
                                             .words_count = call->words_count,
                                             .db = call->caller.db};
 
-    gf_cold_command_page_in(command, &wait->in);
+    gf_cold_command_page_in(command, in);
 }
 
 /* A participant of a transaction over nodes declares no keys, and learns their database only when
  * it uses one. So its first read takes the others along, if they fit. */
-static void wait_add_held(struct wait *wait, uint32_t db)
+static void page_in_add_held(struct gf_page_in *in, uint32_t db)
 {
-    const struct gf_batch *batch = wait->batch;
-    uint64_t size = wait->in.size;
+    const struct gf_batch *batch = batch_of(in);
+    uint64_t size = in->size;
 
     if (size == 0 || batch->cold_size > 0 || batch->job->keys_count > 0 || batch->run)
         return;
@@ -55,33 +50,33 @@ static void wait_add_held(struct wait *wait, uint32_t db)
         const struct gf_participant *p = &batch->hold.txn.participants[i];
 
         for (uint32_t k = 0; k < p->keys_had; k++)
-            gf_page_in_add(&wait->in, db, p->key_partitions[k], p->hashes[k]);
+            gf_page_in_add(in, db, p->key_partitions[k], p->hashes[k]);
     }
-    wait->in.must_run = false;
-    if (!gf_page_in_fits(&wait->in, 0))
-        (void)gf_page_in_trim(&wait->in, size);
+    in->must_run = false;
+    if (!gf_page_in_fits(in, 0))
+        (void)gf_page_in_trim(in, size);
 }
 
-static void wait_run(struct wait *wait)
+static void page_in_run(struct gf_page_in *in)
 {
-    struct gf_batch *batch = wait->batch;
+    struct gf_batch *batch = batch_of(in);
 
-    batch->cold_size += wait->in.size;
-    while (!gf_page_in_step(&wait->in)) {
+    batch->cold_size += in->size;
+    while (!gf_page_in_step(in)) {
         gf_job_queue_resign(batch);
-        while (gf_page_in_is_waiting(&wait->in))
+        while (gf_page_in_is_waiting(in))
             gf_hold_wait(&batch->hold);
     }
 }
 
 /* A hold that only reads shares its keys with other readers, so it cannot let their values go. */
-static bool wait_fits(struct wait *wait)
+static bool page_in_fits(struct gf_page_in *in)
 {
-    const struct gf_batch *batch = wait->batch;
+    const struct gf_batch *batch = batch_of(in);
 
-    if (gf_page_in_fits(&wait->in, batch->hold.txn.terms.reads ? batch->cold_size : 0))
+    if (gf_page_in_fits(in, batch->hold.txn.terms.reads ? batch->cold_size : 0))
         return true;
-    (void)gf_page_in_trim(&wait->in, 0);
+    (void)gf_page_in_trim(in, 0);
     return false;
 }
 
@@ -102,25 +97,25 @@ enum gf_txn_verdict gf_job_page_in(struct gf_batch *batch)
 {
     const struct gf_job *job = batch->job;
     const struct gf_call call = gf_job_call(job);
-    struct wait wait = wait_of(batch);
+    struct gf_page_in in = page_in_of(batch);
 
     batch->cold_size = batch->kept_size = 0;
     if (job->is_over_nodes) /* its participants have the keys */
         return GF_TXN_GO;
     if (job->transaction) {
-        gf_transaction_find_cold(job->transaction, call.caller.db, &wait.in);
+        gf_transaction_find_cold(job->transaction, call.caller.db, &in);
     } else if (job->is_plain || job->is_sort) {
-        wait_add_call(&wait, &call);
+        page_in_add_call(&in, &call);
     } else {
         for (uint32_t i = 0; i < job->keys_count; i++)
-            gf_page_in_add(&wait.in, call.caller.db, job->keys[i].partition, job->keys[i].hash);
+            gf_page_in_add(&in, call.caller.db, job->keys[i].partition, job->keys[i].hash);
     }
-    wait.in.must_run = false;
-    if (batch->has_company && gf_page_in_trim(&wait.in, 0))
+    in.must_run = false;
+    if (batch->has_company && gf_page_in_trim(&in, 0))
         return GF_TXN_RESTART;
-    if (wait_fits(&wait))
-        wait_run(&wait);
-    else if (!gf_cold_is_copying(wait.in.worker, job->script.read_only ? 0 : GF_WRITE))
+    if (page_in_fits(&in))
+        page_in_run(&in);
+    else if (!gf_cold_is_copying(in.worker, job->script.read_only ? 0 : GF_WRITE))
         return GF_TXN_NO_MEMORY; /* if it must run, each of its calls reads for itself */
     return GF_TXN_GO;
 }
@@ -137,32 +132,32 @@ bool gf_call_page_in(struct gf_batch *batch, const struct gf_call *call)
 {
     const struct gf_command *command = call->command;
     bool is_split_write = (command->flags & GF_WRITE) && gf_command_is_sum(command);
-    struct wait wait = wait_of(batch);
+    struct gf_page_in in = page_in_of(batch);
 
     values_let_go(batch);
-    wait.in.must_run = must_run(batch, call);
-    batch->hold.slice.must_run = wait.in.must_run && call->in_script;
-    wait_add_call(&wait, call);
-    if (!is_split_write && !wait_fits(&wait)) /* other nodes run their parts */
+    in.must_run = must_run(batch, call);
+    batch->hold.slice.must_run = in.must_run && call->in_script;
+    page_in_add_call(&in, call);
+    if (!is_split_write && !page_in_fits(&in)) /* other nodes run their parts */
         return false;
-    batch->kept_size += wait.in.size;
+    batch->kept_size += in.size;
     if (command->finds_more && command->finds_more(call->words, call->words_count))
         batch->kept_size = KEPT_SIZE_MAX; /* it will read for itself */
-    wait_add_held(&wait, call->caller.db);
-    wait_run(&wait);
+    page_in_add_held(&in, call->caller.db);
+    page_in_run(&in);
     return true;
 }
 
 bool gf_batch_page_in(struct gf_batch *batch, uint32_t db, struct gf_bytes key)
 {
-    struct wait wait = wait_of(batch);
+    struct gf_page_in in = page_in_of(batch);
 
     values_let_go(batch);
-    gf_page_in_add_key(&wait.in, db, key);
-    if (!wait_fits(&wait))
+    gf_page_in_add_key(&in, db, key);
+    if (!page_in_fits(&in))
         return false;
-    batch->kept_size += wait.in.size;
-    wait_add_held(&wait, db);
-    wait_run(&wait);
+    batch->kept_size += in.size;
+    page_in_add_held(&in, db);
+    page_in_run(&in);
     return true;
 }

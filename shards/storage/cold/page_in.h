@@ -15,6 +15,8 @@
 #include "shards/base/partitions/key_table.h"
 #include "shards/storage/cold/fetch.h"
 
+struct gf_slice;
+
 struct gf_page_in_key {
     struct gf_key_node keyed; /* without a name */
     struct gf_page_in_key *below;
@@ -23,10 +25,11 @@ struct gf_page_in_key {
     bool is_use;
 };
 
-/* Zeroed but for the first three fields and `fetch.done`. It must not move while it has keys. */
+/* Zeroed but for the first four fields and `fetch.done`. It must not move while it has keys. */
 struct gf_page_in {
     struct gf_worker *worker;
-    bool no_touch; /* the keys that are added do not count as used */
+    struct gf_slice *slice; /* of the job that waits for it */
+    bool no_touch;          /* the keys that are added do not count as used */
     bool must_run; /* a refusal would leave half of a script, or of another server's work */
     struct gf_fetch fetch;
     uint64_t size;               /* bytes of the records that are still to be loaded */
