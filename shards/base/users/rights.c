@@ -282,8 +282,12 @@ static struct gf_denial selector_check(struct gf_selector *selector,
 struct gf_denial gf_rights_check(struct gf_user *user, const struct gf_rights_request *r)
 {
     uint32_t row_id = gf_registry_row_id(r->registry, r->command);
-    struct gf_denial told = selector_check(&user->selectors[0], r);
+    uint32_t first = (uint32_t)r->command->key_first;
+    struct gf_denial told;
 
+    if (first < r->words_count && gf_rights_allow_quickly(user, row_id, r->words[first]))
+        return ALLOWED;
+    told = selector_check(&user->selectors[0], r);
     user->is_quick[row_id] = user->prefix.data && user->selectors[0].verdicts[row_id] == ALWAYS &&
                              gf_command_has_one_key(r->command) && !r->command->finds_more &&
                              !(r->command->flags & (GF_PUBSUB | GF_HOME | GF_DISABLED)) &&

@@ -93,7 +93,7 @@ bool gf_pass_cleanup(const struct gf_admission *a)
     if ((conn->upstream_state & ~GF_STATE_TARGET) && gf_bytes_is(a->words[0], "RESET"))
         name = "RESET";
     else if ((conn->upstream_state & GF_STATE_WATCHES) && conn->transaction &&
-             gf_transaction_ends(a->command))
+             (a->command->traits & GF_ENDS_TRANSACTION))
         name = "UNWATCH";
     else
         return false;

@@ -380,7 +380,8 @@ static enum gf_admission_verdict check_transaction(struct gf_admission *a)
                                       "before the writes of the transaction");
         return GF_ADMIT_REFUSE;
     }
-    if (gf_transaction_ends(a->command) || was_queued_elsewhere(a) || a->conn->session.is_internal)
+    if ((a->command->traits & GF_ENDS_TRANSACTION) || was_queued_elsewhere(a) ||
+        a->conn->session.is_internal)
         return GF_ADMIT_GO;
     for (uint32_t i = 0; i < a->words_count; i++)
         size += a->words[i].size;
@@ -401,7 +402,7 @@ static enum gf_admission_verdict check_headroom(struct gf_admission *a)
         return GF_ADMIT_GO;
     if (transaction && gf_command_is_exec(a->command))
         queued_size = transaction->size;
-    else if (transaction && a->words_count == 1 && gf_transaction_ends(a->command))
+    else if (transaction && a->words_count == 1 && (a->command->traits & GF_ENDS_TRANSACTION))
         return GF_ADMIT_GO;
     if (gf_headroom_admits(a->worker, a->words, a->words_count, queued_size))
         return GF_ADMIT_GO;

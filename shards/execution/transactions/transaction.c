@@ -57,11 +57,6 @@ bool gf_transaction_takes(const struct gf_conn *conn, const struct gf_command *c
            !(command->traits & (GF_BEGINS_TRANSACTION | GF_ENDS_TRANSACTION | GF_WATCHES));
 }
 
-bool gf_transaction_ends(const struct gf_command *command)
-{
-    return command->traits & GF_ENDS_TRANSACTION;
-}
-
 void gf_transaction_refused(struct gf_conn *conn, const struct gf_command *command)
 {
     if (!conn->transaction)

@@ -95,10 +95,6 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
 /* gf_transaction_queued_size - bytes that the connection's queue holds; 0 outside of MULTI. */
 size_t gf_transaction_queued_size(const struct gf_conn *conn);
 
-/* gf_transaction_ends - whether the command ends a transaction. It then needs no room in the queue.
- */
-bool gf_transaction_ends(const struct gf_command *command);
-
 /* gf_transaction_refused - the command was not admitted. That breaks the transaction, or ends it if
  * the command was EXEC. Does nothing outside MULTI. */
 void gf_transaction_refused(struct gf_conn *conn, const struct gf_command *command);
