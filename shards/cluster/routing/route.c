@@ -292,8 +292,11 @@ static enum gf_admission_verdict route_exec(const struct request *r)
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
         const struct gf_queued *queued = &transaction->commands[i];
 
-        gf_where_add_command(&where, conn->worker, queued->command, queued->words,
-                             queued->words_count);
+        if (queued->partition != GF_NO_PARTITION && !queued->command->finds_more)
+            gf_where_add_partition(&where, conn->worker, queued->partition);
+        else
+            gf_where_add_command(&where, conn->worker, queued->command, queued->words,
+                                 queued->words_count);
     }
     where.is_several |= (transaction->flags & (GF_HOME | GF_PUBSUB)) || transaction->has_scripts ||
                         (conn->remote && !gf_list_empty(&conn->remote->watches));

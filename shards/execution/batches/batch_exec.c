@@ -33,8 +33,7 @@ static bool is_independent(const struct gf_queued *queued)
         return false;
     if (!gf_command_has_one_key(queued->command))
         return gf_batch_is_split(&command);
-    return (uint32_t)queued->command->key_first < queued->words_count &&
-           queued->size <= GF_REQUEST_LARGE;
+    return queued->partition != GF_NO_PARTITION && queued->size <= GF_REQUEST_LARGE;
 }
 
 bool gf_batching_takes_exec(const struct gf_transaction *transaction)
@@ -59,7 +58,7 @@ struct owners {
 };
 
 /* Returns false: the key is on another node, or its core has no room. */
-static bool owners_add(struct owners *owners, const struct gf_worker *worker, uint16_t partition)
+static bool owners_add(struct owners *owners, const struct gf_worker *worker, uint32_t partition)
 {
     uint16_t core = worker->homes[partition];
 
@@ -69,20 +68,20 @@ static bool owners_add(struct owners *owners, const struct gf_worker *worker, ui
     return gf_batching_has_room(worker, core);
 }
 
-/* Also sets gf_queued.partition. */
 static bool owners_find(struct owners *owners, const struct gf_worker *worker,
-                        struct gf_transaction *transaction)
+                        const struct gf_transaction *transaction)
 {
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
-        struct gf_queued *queued = &transaction->commands[i];
+        const struct gf_queued *queued = &transaction->commands[i];
         const struct gf_command *row = queued->command;
-        uint32_t word = (uint32_t)row->key_first;
-        uint32_t step = gf_command_has_one_key(row) ? queued->words_count : (uint32_t)row->key_step;
+        bool has_one = gf_command_has_one_key(row);
 
-        for (; word < queued->words_count; word += step) {
-            queued->partition =
-                (uint16_t)gf_router_partition(&worker->server->router, queued->words[word]);
-            if (!owners_add(owners, worker, queued->partition))
+        if (has_one && !owners_add(owners, worker, queued->partition))
+            return false;
+        for (uint32_t word = (uint32_t)row->key_first; !has_one && word < queued->words_count;
+             word += (uint32_t)row->key_step) {
+            if (!owners_add(owners, worker,
+                            gf_router_partition(&worker->server->router, queued->words[word])))
                 return false;
         }
     }
@@ -110,10 +109,10 @@ static void rows_put(struct gf_conn *conn, const struct gf_transaction *transact
             continue;
         }
         gf_batch_span_grow(conn, 1);
-        batched = gf_batch_put(gf_batch_of(batching, worker->homes[queued->partition]), &caller,
-                               &command, queued->partition, gf_batch_add_slots(batching->set, 1));
-        batched->key_hash =
-            gf_keyspace_hash(worker->server->hash_seed, command.words[command.row->key_first]);
+        batched =
+            gf_batch_put(gf_batch_of(batching, worker->homes[queued->partition]), &caller, &command,
+                         (uint16_t)queued->partition, gf_batch_add_slots(batching->set, 1));
+        batched->key_hash = queued->key_hash;
         batched->marks = marks;
         gf_batch_note_write(conn, command.row, batched->key_hash);
     }

@@ -132,9 +132,9 @@ void gf_session_run_queued(struct gf_conn *conn, const struct gf_command *comman
                                                                   : command->run);
 }
 
-static void keep(const struct gf_admission *a)
+static void keep(const struct gf_admission *a, const struct gf_ahead *ahead)
 {
-    gf_transaction_add(a->conn, a->command, a->words, a->words_count);
+    gf_transaction_add(a->conn, ahead, a->words);
     gf_reply_status(a->reply, GF_BYTES("QUEUED"));
     gf_reply_end(a->reply);
 }
@@ -211,7 +211,7 @@ static inline bool run_admitted(const struct gf_admission *a, const struct gf_ah
     admitted.located = admitted.located && a->command == ahead->command;
     admitted.here = admitted.here && admitted.located;
     if (GF_UNLIKELY(gf_transaction_takes(conn, a->command)))
-        keep(a);
+        keep(a, &admitted);
     else if (GF_UNLIKELY(a->worker->layout.splits_keys) &&
              (verdict = a->worker->request_hooks->route(conn, &admitted, a->words)) != GF_ADMIT_GO)
         ran = verdict == GF_ADMIT_PASSED;

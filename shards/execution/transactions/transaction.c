@@ -81,10 +81,12 @@ static bool is_plain(const struct gf_command *command, const struct gf_bytes *wo
            !(command->finds_more && command->finds_more(words, count));
 }
 
-void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
-                        const struct gf_bytes *words, uint32_t count)
+void gf_transaction_add(struct gf_conn *conn, const struct gf_ahead *ahead,
+                        const struct gf_bytes *words)
 {
     struct gf_transaction *transaction = conn->transaction;
+    const struct gf_command *command = ahead->command;
+    uint32_t count = ahead->parsed.words_count;
     struct gf_queued *queued;
 
     if (transaction->commands_count == transaction->commands_capacity) {
@@ -97,8 +99,11 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
         GF_ASSERT(transaction->commands != NULL);
     }
     queued = &transaction->commands[transaction->commands_count++];
-    *queued = (struct gf_queued){
-        .command = command, .words = gf_words_copy(words, count), .words_count = count};
+    *queued = (struct gf_queued){.command = command,
+                                 .words = gf_words_copy(words, count),
+                                 .words_count = count,
+                                 .partition = ahead->located ? ahead->partition : GF_NO_PARTITION,
+                                 .key_hash = ahead->key_hash};
     transaction->flags |= command->flags;
     transaction->has_scripts |= (command->traits & (GF_RUNS_SCRIPT | GF_COMPOUND)) != 0;
     transaction->needs_job |= !is_plain(command, words, count);

@@ -42,7 +42,8 @@ struct gf_queued {
     uint32_t words_count;
     uint32_t keys_index; /* of its first key in the plan of the transaction */
     size_t size;         /* bytes of its words */
-    uint16_t partition;  /* in batches: of its last key */
+    uint32_t partition;  /* of its only key, as the parser has found it; or GF_NO_PARTITION */
+    uint64_t key_hash;   /* ... likewise */
     uint64_t away_ns;    /* how long it ran on another core, if it was timed on its own */
 };
 
@@ -89,8 +90,8 @@ void gf_transaction_free(struct gf_worker *worker, struct gf_transaction *transa
 bool gf_transaction_takes(const struct gf_conn *conn, const struct gf_command *command);
 
 /* gf_transaction_add - queue a copy of the command. The caller answers. */
-void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
-                        const struct gf_bytes *words, uint32_t count);
+void gf_transaction_add(struct gf_conn *conn, const struct gf_ahead *ahead,
+                        const struct gf_bytes *words);
 
 /* gf_transaction_queued_size - bytes that the connection's queue holds; 0 outside of MULTI. */
 size_t gf_transaction_queued_size(const struct gf_conn *conn);
