@@ -272,6 +272,8 @@ static struct gf_request *leg_pop(struct leg *leg)
     struct gf_request *request = leg->first;
 
     leg->first = request->together;
+    if (leg->first)
+        gf_request_prefetch(leg->first);
     leg->requests_count--;
     leg->replies_count = 0;
     leg->remote->unanswered_size -= gf_words_size(request->words, request->words_count);

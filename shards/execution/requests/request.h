@@ -141,14 +141,14 @@ static inline struct gf_chunk *gf_request_reply_chunk(struct gf_request *request
     return (struct gf_chunk *)(void *)request->reply_inside;
 }
 
-/* gf_request_prefetch - fetch the cache lines that the owner will touch. Reads only the first. */
+/* gf_request_prefetch - fetch the cache lines that a small command uses: the first ones,
+ * and those from `link` to its reply. */
 static inline void gf_request_prefetch(const struct gf_request *request)
 {
-    __builtin_prefetch(&request->state, 1);
-    __builtin_prefetch(request->reply_inside, 1);
-    __builtin_prefetch(request->inside);
-    if (request->words_count > 2)
-        __builtin_prefetch(request->inside + GF_CACHE_LINE);
+    for (size_t line = 0; line < 4; line++) {
+        __builtin_prefetch((const char *)request + line * GF_CACHE_LINE);
+        __builtin_prefetch(request->reply_inside - line * GF_CACHE_LINE);
+    }
 }
 
 /* gf_request_writes - it may change something: its command, or its errand (EXEC). */

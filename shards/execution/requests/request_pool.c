@@ -47,7 +47,9 @@ static inline struct gf_request *pool_acquire(struct gf_worker *worker)
 
     if (link) {
         request = gf_container(link, struct gf_request, link);
-        worker->requests_free_count--;
+        if (--worker->requests_free_count > 0)
+            gf_request_prefetch(
+                gf_container(worker->requests_free.head.next, struct gf_request, link));
     } else {
         request = gf_alloc_aligned(GF_MEMORY_OTHER, sizeof(*request), GF_CACHE_LINE);
         request_clear(request);
