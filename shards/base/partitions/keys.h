@@ -9,6 +9,11 @@ struct gf_command;
 
 #define GF_KEYS_INSIDE 32u
 
+/* GF_WORDS - two arguments: an array of these words, and their count. */
+#define GF_WORDS(...)                                                                              \
+    (const struct gf_bytes[]){__VA_ARGS__},                                                        \
+        (uint32_t)(sizeof((const struct gf_bytes[]){__VA_ARGS__}) / sizeof(struct gf_bytes))
+
 /* The keys of one request, as indexes of its words. It must not be copied. */
 struct gf_keys {
     uint32_t *indexes; /* inside, or owned */

@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 #include "core/buf.h"
-#include "core/bytes.h"
+#include "shards/base/partitions/keys.h"
 
 /* Two replies of their own that only circuits carry. No command or script can make them. */
 #define GF_RESP_BOUNCE                                                                             \
@@ -56,11 +56,6 @@ struct gf_bytes gf_resp_next_text(struct gf_bytes *rest);
 /* gf_resp_format_header - the line that begins an array ('*') or a word ('$'), in `room`. */
 struct gf_bytes gf_resp_format_header(char room[GF_RESP_HEADER_SIZE_MAX], char type,
                                       uint64_t number);
-
-/* GF_WORDS - two arguments: an array of these words, and their count. */
-#define GF_WORDS(...)                                                                              \
-    (const struct gf_bytes[]){__VA_ARGS__},                                                        \
-        (uint32_t)(sizeof((const struct gf_bytes[]){__VA_ARGS__}) / sizeof(struct gf_bytes))
 
 /* GF_WORD_OF - the digits of an unsigned number. They last until the end of the block. */
 #define GF_WORD_OF(number) gf_bytes_of_u64((char[GF_I64_TEXT_MAX]){0}, number)

@@ -50,7 +50,7 @@ void gf_courier_start(struct gf_courier *courier, void (*run)(struct gf_courier 
 /* gf_courier_goes_on - the node takes writes, and the destination is still there. */
 bool gf_courier_goes_on(const struct gf_courier *courier);
 
-/* gf_courier_add - a command for the next pipeline; see GF_EDIT_WORDS. */
+/* gf_courier_add - a command for the next pipeline; see GF_WORDS. */
 void gf_courier_add(struct gf_courier *courier, const struct gf_bytes *words, uint32_t count);
 
 /* gf_courier_run - runs that pipeline. Returns its replies, valid until the next run; or nothing,

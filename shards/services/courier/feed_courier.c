@@ -67,7 +67,7 @@ static struct gf_bytes hints_read(struct carrier *carrier)
 
     for (struct gf_picked it; gf_pickup_next(&keys, &it); gf_courier_step(carrier->courier))
         gf_courier_add(carrier->courier,
-                       GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("READ"), it.key, carrier->index));
+                       GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("READ"), it.key, carrier->index));
     return gf_courier_run(carrier->courier);
 }
 
@@ -186,8 +186,8 @@ static void partition_confirm(struct carrier *carrier, struct origin *origin,
 
         if (count.size == 0)
             return;
-        gf_courier_add(carrier->courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("CONFIRM"), key,
-                                                       carrier->index, id, count));
+        gf_courier_add(carrier->courier, GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("CONFIRM"), key,
+                                                  carrier->index, id, count));
         gf_courier_step(carrier->courier);
     }
 }

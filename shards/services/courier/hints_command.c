@@ -57,8 +57,8 @@ static void records_read(struct gf_exec *x, struct gf_key_edit *edit)
     for (size_t size = 0; got == READ_STEP && size < READ_SIZE; count += got) {
         struct gf_bytes records =
             gf_key_edit_run(edit, gf_hints_db(edit->cause.worker, index),
-                            GF_EDIT_WORDS(GF_BYTES("LRANGE"), edit->key, GF_WORD_OF(count),
-                                          GF_WORD_OF(count + READ_STEP - 1)));
+                            GF_WORDS(GF_BYTES("LRANGE"), edit->key, GF_WORD_OF(count),
+                                     GF_WORD_OF(count + READ_STEP - 1)));
 
         got = gf_resp_count(records);
         if (got > 0)
@@ -138,8 +138,8 @@ static void records_confirm(struct gf_exec *x, struct gf_key_edit *edit)
     (void)gf_feed_hint_peek(edit, index, &first); /* else its id is 0 */
     if (first.id == id) {
         (void)gf_key_edit_run(edit, gf_hints_db(worker, index),
-                              GF_EDIT_WORDS(GF_BYTES("LTRIM"), edit->key,
-                                            x->args->words[x->args->count - 1], GF_BYTES("-1")));
+                              GF_WORDS(GF_BYTES("LTRIM"), edit->key,
+                                       x->args->words[x->args->count - 1], GF_BYTES("-1")));
         worker->hints->figures[index].delivered_count += count;
     }
     gf_reply_ok(x->reply);
@@ -164,7 +164,7 @@ static void orphan_sweep(struct gf_exec *x, struct gf_key_edit *edit)
     object = gf_key_edit_peek(edit, gf_hints_db(worker, hidden), x->now_ms);
     if (object && gf_sweeper_is_orphan(worker, hidden, object))
         (void)gf_key_edit_run(edit, gf_hints_db(worker, hidden),
-                              GF_EDIT_WORDS(GF_BYTES("DEL"), edit->key));
+                              GF_WORDS(GF_BYTES("DEL"), edit->key));
     gf_reply_ok(x->reply);
 }
 

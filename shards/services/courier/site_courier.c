@@ -46,7 +46,7 @@ static bool site_unlink(struct gf_courier *courier, const char *why)
 {
     if (gf_courier_goes_on(courier))
         gf_log_line(GF_LOG_WARNING, "hints: unlinking the other site, because %s", why);
-    gf_courier_add(courier, GF_EDIT_WORDS(GF_BYTES("SITE.UNLINK")));
+    gf_courier_add(courier, GF_WORDS(GF_BYTES("SITE.UNLINK")));
     (void)gf_courier_run(courier); /* else the next round tries again */
     return gf_courier_fail(courier, "%s", why);
 }
@@ -169,7 +169,7 @@ static size_t hint_weigh(const struct gf_pickup *pickup, const struct gf_object 
 static void message_ask(struct carrier *c, struct gf_bytes key, struct gf_bytes previous)
 {
     gf_courier_add(c->courier,
-                   GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("MESSAGE"), key, c->link, previous));
+                   GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("MESSAGE"), key, c->link, previous));
 }
 
 /* The caller owns the replies. */
@@ -261,8 +261,8 @@ static struct gf_buf messages_send(struct carrier *c, struct letters it, uint64_
     struct gf_buf replies;
 
     while (letter_next(c, &it))
-        gf_courier_add(c->courier, GF_EDIT_WORDS(GF_BYTES("SITE.MERGE"), it.picked.key, c->link,
-                                                 side, deadline, it.message));
+        gf_courier_add(c->courier, GF_WORDS(GF_BYTES("SITE.MERGE"), it.picked.key, c->link, side,
+                                            deadline, it.message));
     (void)gf_site_dialog_run(&c->dialog); /* the replies must outlast the next run */
     replies = c->dialog.replies;
     c->dialog.replies = (struct gf_buf){0};
@@ -273,8 +273,8 @@ static void receipts_settle(struct carrier *c, struct letters it, struct gf_byte
 {
     while (letter_next(c, &it)) {
         if (gf_bytes_equal(gf_courier_next(c->courier, &outcomes), GF_BYTES(":1\r\n")))
-            gf_courier_add(c->courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("SETTLE"),
-                                                     it.picked.key, c->link, it.receipt));
+            gf_courier_add(c->courier, GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("SETTLE"),
+                                                it.picked.key, c->link, it.receipt));
     }
     for (struct gf_bytes replies = gf_courier_run(c->courier); replies.size > 0;
          gf_courier_step(c->courier))
@@ -311,8 +311,8 @@ static void copy_advance(struct carrier *c)
         continue;
     if (!c->copy.is_over)
         return;
-    gf_courier_add(c->courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("COPIED"),
-                                             c->dialog.site->prefixes[0], c->link));
+    gf_courier_add(c->courier, GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("COPIED"),
+                                        c->dialog.site->prefixes[0], c->link));
     replies = gf_courier_run(c->courier);
     c->own.of[GF_FACT_IS_COPIED] = gf_courier_next(c->courier, &replies).size > 0;
 }

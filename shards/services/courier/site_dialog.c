@@ -124,11 +124,10 @@ static bool connection_open(struct gf_site_dialog *dialog)
     gf_outbound_open_stored(&dialog->outbound, address);
     if (!settings->masterauth[0])
         return true;
-    gf_courier_add(
-        dialog->courier,
-        GF_EDIT_WORDS(GF_BYTES("AUTH"),
-                      gf_bytes_of(settings->masteruser[0] ? settings->masteruser : "default"),
-                      gf_bytes_of(settings->masterauth)));
+    gf_courier_add(dialog->courier,
+                   GF_WORDS(GF_BYTES("AUTH"),
+                            gf_bytes_of(settings->masteruser[0] ? settings->masteruser : "default"),
+                            gf_bytes_of(settings->masterauth)));
     return reply_ask(dialog).size > 0;
 }
 

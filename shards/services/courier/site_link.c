@@ -22,7 +22,7 @@ static void age_ask(struct gf_courier *courier, uint32_t partition)
 
     gf_slot_make_tag((uint16_t)gf_router_slot_first(&courier->worker->server->router, partition),
                      key);
-    gf_courier_add(courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("AGE"), gf_bytes_of(key)));
+    gf_courier_add(courier, GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("AGE"), gf_bytes_of(key)));
     gf_courier_step(courier);
 }
 
@@ -132,7 +132,7 @@ static bool rival_check(struct gf_site_dialog *dialog)
     courier->error[0] = '\0';
     if (!has_rival)
         return true;
-    gf_courier_add(courier, GF_EDIT_WORDS(GF_BYTES("SITE.UNLINK")));
+    gf_courier_add(courier, GF_WORDS(GF_BYTES("SITE.UNLINK")));
     (void)gf_courier_run(courier); /* else the next SITE.LINK asks for it */
     return gf_courier_fail(courier,
                            "the other site was linked at the same time: link one after the other");

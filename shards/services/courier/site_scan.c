@@ -8,8 +8,8 @@
 
 static void adopt_add(const struct gf_site_scan *scan, struct gf_bytes key)
 {
-    gf_courier_add(scan->courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("ADOPT"), key,
-                                                GF_WORD_OF(scan->link)));
+    gf_courier_add(scan->courier,
+                   GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("ADOPT"), key, GF_WORD_OF(scan->link)));
 }
 
 /* Takes keys off a page, up to the next covered one. */
@@ -79,8 +79,8 @@ bool gf_site_scan_step(struct gf_site_scan *scan)
     GF_ASSERT(!scan->is_over);
     if (scan->is_crowded && is_still_crowded(scan))
         return false;
-    gf_courier_add(scan->courier, GF_EDIT_WORDS(GF_BYTES("SCAN"), GF_WORD_OF(scan->cursor),
-                                                GF_BYTES("COUNT"), GF_BYTES(PAGE_KEYS)));
+    gf_courier_add(scan->courier, GF_WORDS(GF_BYTES("SCAN"), GF_WORD_OF(scan->cursor),
+                                           GF_BYTES("COUNT"), GF_BYTES(PAGE_KEYS)));
     replies = gf_courier_run(scan->courier);
     gf_buf_add(&page, gf_courier_next(scan->courier, &replies));
     is_done = page.size > 0 && page_adopt(scan, gf_resp_body(gf_buf_bytes(&page)));

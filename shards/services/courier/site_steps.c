@@ -43,8 +43,7 @@ static struct gf_bytes state_run(struct gf_key_edit *edit, const struct gf_bytes
 
 static uint64_t fact_read(struct gf_key_edit *edit, enum gf_site_fact fact)
 {
-    struct gf_bytes text =
-        state_run(edit, GF_EDIT_WORDS(GF_BYTES("HGET"), edit->key, GF_WORD_OF(fact)));
+    struct gf_bytes text = state_run(edit, GF_WORDS(GF_BYTES("HGET"), edit->key, GF_WORD_OF(fact)));
     uint64_t value;
 
     return text.data && gf_bytes_parse_u64(text, &value) ? value : 0;
@@ -53,8 +52,8 @@ static uint64_t fact_read(struct gf_key_edit *edit, enum gf_site_fact fact)
 static void fact_raise(struct gf_key_edit *edit, enum gf_site_fact fact, uint64_t value)
 {
     if (value > fact_read(edit, fact))
-        (void)state_run(
-            edit, GF_EDIT_WORDS(GF_BYTES("HSET"), edit->key, GF_WORD_OF(fact), GF_WORD_OF(value)));
+        (void)state_run(edit,
+                        GF_WORDS(GF_BYTES("HSET"), edit->key, GF_WORD_OF(fact), GF_WORD_OF(value)));
 }
 
 /* The facts of another link or invitation go. */
@@ -62,7 +61,7 @@ static void facts_begin(struct gf_key_edit *edit, enum gf_site_fact kind, uint64
 {
     if (fact_read(edit, kind) == link)
         return;
-    (void)state_run(edit, GF_EDIT_WORDS(GF_BYTES("DEL"), edit->key));
+    (void)state_run(edit, GF_WORDS(GF_BYTES("DEL"), edit->key));
     fact_raise(edit, kind, link);
 }
 
@@ -138,8 +137,7 @@ void gf_site_step_hello(struct gf_exec *x, struct gf_key_edit *edit)
             return;
         }
         facts_begin(edit, GF_FACT_INVITATION, link);
-        (void)state_run(edit,
-                        GF_EDIT_WORDS(GF_BYTES("PEXPIRE"), edit->key, GF_BYTES(INVITATION_MS)));
+        (void)state_run(edit, GF_WORDS(GF_BYTES("PEXPIRE"), edit->key, GF_BYTES(INVITATION_MS)));
     }
     facts_reply(x, edit);
 }

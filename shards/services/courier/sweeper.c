@@ -86,8 +86,8 @@ static void orphans_add(struct gf_pickup *pickup)
     (void)gf_pickup_fill(pickup);
     keys = gf_buf_bytes(&pickup->keys);
     for (struct gf_picked it; gf_pickup_next(&keys, &it); gf_courier_step(pickup->courier))
-        gf_courier_add(pickup->courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("SWEEP"), it.key,
-                                                      GF_WORD_OF(pickup->hidden)));
+        gf_courier_add(pickup->courier, GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("SWEEP"), it.key,
+                                                 GF_WORD_OF(pickup->hidden)));
 }
 
 static void overdue_add(struct gf_courier *courier)
@@ -98,7 +98,7 @@ static void overdue_add(struct gf_courier *courier)
         memcpy(&key.size, rest.data, sizeof(key.size));
         key.data = rest.data + sizeof(key.size);
         rest = gf_text_skip(rest, sizeof(key.size) + key.size);
-        gf_courier_add(courier, GF_EDIT_WORDS(GF_BYTES("HINTS"), GF_BYTES("EXPIRE"), key));
+        gf_courier_add(courier, GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("EXPIRE"), key));
     }
     gf_buf_deinit(&keys);
 }

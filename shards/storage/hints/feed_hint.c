@@ -32,7 +32,7 @@ static bool detail_read(struct gf_key_edit *reader, const struct gf_object *obje
     if (!object || gf_object_is_stub(object) ||
         gf_hint_memory(reader->cause.worker, object) > memory_max + reader->key.size)
         return false;
-    record->detail = gf_key_edit_read(reader, 0, GF_EDIT_WORDS(gf_bytes_of(name), reader->key));
+    record->detail = gf_key_edit_read(reader, 0, GF_WORDS(gf_bytes_of(name), reader->key));
     if (!record->detail.data || record->detail.size > GF_FEED_VALUE_SIZE_MAX)
         return false;
     record->kind = kind;
@@ -83,7 +83,7 @@ static void record_push(struct gf_key_edit *edit, uint32_t index, struct gf_feed
     record.time_ms = change_time_ms(&edit->cause);
     gf_feed_record_format(&record, &bytes);
     (void)gf_key_edit_run(edit, gf_hints_db(worker, index),
-                          GF_EDIT_WORDS(GF_BYTES("RPUSH"), edit->key, gf_buf_bytes(&bytes)));
+                          GF_WORDS(GF_BYTES("RPUSH"), edit->key, gf_buf_bytes(&bytes)));
     gf_buf_deinit(&bytes);
 }
 
@@ -114,7 +114,7 @@ bool gf_feed_hint_peek(struct gf_key_edit *edit, uint32_t index, struct gf_feed_
 {
     return gf_feed_record_parse(
         gf_key_edit_read(edit, gf_hints_db(edit->cause.worker, index),
-                         GF_EDIT_WORDS(GF_BYTES("LINDEX"), edit->key, GF_BYTES("0"))),
+                         GF_WORDS(GF_BYTES("LINDEX"), edit->key, GF_BYTES("0"))),
         ret_record);
 }
 
@@ -123,7 +123,7 @@ bool gf_feed_hint_peek(struct gf_key_edit *edit, uint32_t index, struct gf_feed_
 uint64_t gf_feed_hint_length(struct gf_key_edit *edit, uint32_t index)
 {
     struct gf_bytes reply = gf_key_edit_run(edit, gf_hints_db(edit->cause.worker, index),
-                                            GF_EDIT_WORDS(GF_BYTES("LLEN"), edit->key));
+                                            GF_WORDS(GF_BYTES("LLEN"), edit->key));
     uint64_t length;
 
     return gf_bytes_parse_u64(gf_text_skip(gf_text_cut(&reply, '\r'), 1), &length) ? length : 0;
@@ -135,11 +135,11 @@ void gf_feed_hint_truncate(struct gf_key_edit *edit, uint32_t index, uint64_t le
     char last[GF_I64_TEXT_MAX];
 
     if (length == 0)
-        (void)gf_key_edit_run(edit, db, GF_EDIT_WORDS(GF_BYTES("DEL"), edit->key));
+        (void)gf_key_edit_run(edit, db, GF_WORDS(GF_BYTES("DEL"), edit->key));
     else
         (void)gf_key_edit_run(edit, db,
-                              GF_EDIT_WORDS(GF_BYTES("LTRIM"), edit->key, GF_BYTES("0"),
-                                            gf_bytes_of_u64(last, length - 1)));
+                              GF_WORDS(GF_BYTES("LTRIM"), edit->key, GF_BYTES("0"),
+                                       gf_bytes_of_u64(last, length - 1)));
 }
 
 /* ---- a cache's lost partition ---------------------------------------------------------------- */

@@ -29,7 +29,7 @@ struct gf_bytes gf_feed_stream_receipt(struct gf_key_edit *stream, struct gf_byt
 
     for (size_t i = 0; i < GF_COUNT(fields); i++) {
         struct gf_bytes receipt = gf_key_edit_read(
-            stream, state_db(stream), GF_EDIT_WORDS(GF_BYTES("HGET"), stream->key, fields[i]));
+            stream, state_db(stream), GF_WORDS(GF_BYTES("HGET"), stream->key, fields[i]));
 
         if (receipt.size >= GF_FEED_TOKEN_SIZE)
             return receipt;
@@ -41,7 +41,7 @@ void gf_feed_stream_set_receipt(struct gf_key_edit *stream, struct gf_bytes part
                                 struct gf_bytes receipt)
 {
     (void)gf_key_edit_run(stream, state_db(stream),
-                          GF_EDIT_WORDS(GF_BYTES("HSET"), stream->key, partition, receipt));
+                          GF_WORDS(GF_BYTES("HSET"), stream->key, partition, receipt));
 }
 
 /* ---- entries --------------------------------------------------------------------------------- */

@@ -82,7 +82,7 @@ void gf_feed_words_write_xadd(struct gf_buf *out, const struct gf_bytes *words, 
     header_write(out, "*", count - (idmp_end - idmp_at));
     words_append(out, words, idmp_at);
     words_append(out, words + idmp_end, id_at - idmp_end);
-    words_append(out, GF_EDIT_WORDS(gf_buf_bytes(&id)));
+    words_append(out, GF_WORDS(gf_buf_bytes(&id)));
     words_append(out, words + id_at + 1, count - id_at - 1);
     gf_buf_deinit(&id);
 }

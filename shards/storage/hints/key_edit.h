@@ -6,6 +6,7 @@
 #pragma once
 
 #include "core/buf.h"
+#include "shards/base/partitions/keys.h"
 
 struct gf_exec;
 struct gf_object;
@@ -28,11 +29,6 @@ struct gf_key_edit {
     struct gf_partition *partition;
     struct gf_buf reply; /* of the last run */
 };
-
-/* The two arguments `words, count`. */
-#define GF_EDIT_WORDS(...)                                                                         \
-    (const struct gf_bytes[]){__VA_ARGS__},                                                        \
-        (uint32_t)(sizeof((const struct gf_bytes[]){__VA_ARGS__}) / sizeof(struct gf_bytes))
 
 /* gf_key_edit_init - the key's partition is at hand, and nobody else holds the key. */
 void gf_key_edit_init(struct gf_key_edit *edit, const struct gf_edit_cause *cause,
