@@ -264,7 +264,6 @@ static void company_run(struct gf_batch *batch, enum gf_txn_verdict verdict)
 {
     uint32_t prefetched = 0;
     struct gf_list alone;
-    struct gf_link *link;
 
     gf_list_init(&alone);
     while (batch->job) {
@@ -288,8 +287,7 @@ static void company_run(struct gf_batch *batch, enum gf_txn_verdict verdict)
         gf_slice_extend(&batch->hold.slice);
     }
     batch->job = NULL;
-    while ((link = gf_list_pop_front(&alone)))
-        gf_list_push_back(&batch->chosen, link);
+    gf_list_splice_back(&batch->chosen, &alone);
 }
 
 /* Afterwards batch->job is the job that has to begin again; or NULL. */

@@ -207,10 +207,8 @@ static void job_done(struct watch_job *job)
     struct gf_conn *conn = job->conn;
     bool reads = conn->state == GF_CONN_OPEN || conn->state == GF_CONN_DRAINING;
     bool discard = conn->reply.discard;
-    struct gf_link *link;
 
-    while ((link = gf_list_pop_front(&job->added)))
-        gf_list_push_back(&conn->watches, link);
+    gf_list_splice_back(&conn->watches, &job->added);
     if (conn->state != GF_CONN_OPEN)
         gf_watch_forget(conn);
     if (reads) {

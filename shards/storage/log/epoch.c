@@ -332,8 +332,7 @@ static void answers_look(struct gf_timer *timer)
     }
     if (gf_list_empty(&here->answers)) {
         here->awaited = gf_epochs_last(worker);
-        while ((link = gf_list_pop_front(&here->answers_later)))
-            gf_list_push_back(&here->answers, link);
+        gf_list_splice_back(&here->answers, &here->answers_later);
     }
     if (!gf_list_empty(&here->answers)) {
         gf_epochs_close(worker);
