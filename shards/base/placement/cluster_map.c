@@ -194,6 +194,12 @@ static void owner_set(struct gf_cluster_map *map, struct gf_map_partition *it, u
                                     .pin = it->pin};
 }
 
+void gf_map_move_call_off(struct gf_map_partition *partition)
+{
+    partition->target = GF_NO_NODE;
+    partition->move = 0;
+}
+
 /* The node's partitions get `heir` as their owner, and no move leads to it any more. */
 static void partitions_take(struct gf_cluster_map *map, uint16_t node, uint16_t heir)
 {
@@ -204,10 +210,8 @@ static void partitions_take(struct gf_cluster_map *map, uint16_t node, uint16_t 
             map->loss_version = map->version;
         if (it->owner == node)
             owner_set(map, it, heir);
-        if (it->target == node) {
-            it->target = GF_NO_NODE;
-            it->move = 0;
-        }
+        if (it->target == node)
+            gf_map_move_call_off(it);
     }
 }
 

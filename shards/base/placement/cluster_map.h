@@ -172,6 +172,8 @@ static inline bool gf_map_copies_have(const struct gf_map_copies *copies, uint16
     return gf_map_copies_find(copies, node) < copies->count;
 }
 
+void gf_map_move_call_off(struct gf_map_partition *partition);
+
 static inline bool gf_map_node_stays(const struct gf_map_node *node)
 {
     return node->life != 0 && !node->is_leaving;

@@ -50,8 +50,7 @@ static void move_count(struct planner *planner, uint32_t id)
 
 static void move_call_off(struct planner *planner, struct gf_map_partition *it)
 {
-    it->target = GF_NO_NODE;
-    it->move = 0;
+    gf_map_move_call_off(it);
     planner->has_changed = true;
 }
 

@@ -72,13 +72,6 @@ static bool may_take_over(const struct planner *planner, const struct gf_map_par
     return planner->nodes[number].is_able && (!gf_map_node_takes(owner) || owner->has_full_disk);
 }
 
-static void move_call_off(struct planner *planner, struct gf_map_partition *it)
-{
-    it->target = GF_NO_NODE;
-    it->move = 0;
-    planner->has_changed = true;
-}
-
 static void partition_count(struct planner *planner, uint32_t id)
 {
     struct gf_map_partition *it = &planner->map->partitions[id];
@@ -87,8 +80,10 @@ static void partition_count(struct planner *planner, uint32_t id)
     if (it->pin.cause == GF_PIN_LOAD)
         planner->nodes[it->pin.node].has_load_pins = planner->nodes[it->pin.origin].has_load_pins =
             true;
-    if (it->move != 0 && !may_take_over(planner, it, gf_map_copies_find(&it->copies, it->target)))
-        move_call_off(planner, it);
+    if (it->move != 0 && !may_take_over(planner, it, gf_map_copies_find(&it->copies, it->target))) {
+        gf_map_move_call_off(it);
+        planner->has_changed = true;
+    }
     if (it->move != 0) {
         planner->nodes[it->owner].sends = true;
         planner->moves_count++;

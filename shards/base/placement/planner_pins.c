@@ -49,18 +49,12 @@ bool gf_pin_may_replace(const struct gf_cluster_map *map, uint32_t id, uint32_t 
            mates_count(map, &it->copies, index, it->copies.nodes[index]);
 }
 
-static void move_call_off(struct gf_map_partition *it)
-{
-    it->target = GF_NO_NODE;
-    it->move = 0;
-}
-
 void gf_pin_end(struct gf_cluster_map *map, uint32_t id)
 {
     struct gf_map_partition *it = &map->partitions[id];
 
     if (map->copies_count == 0 && it->pin.cause != GF_PIN_NONE && it->target == it->pin.node)
-        move_call_off(it);
+        gf_map_move_call_off(it);
     it->pin = (struct gf_map_pin){0};
 }
 
@@ -144,7 +138,7 @@ static bool move_count(struct gf_cluster_map *map, struct node *nodes, uint32_t 
 
     if (gf_pin_holds(map, id) && it->move != 0 &&
         (map->copies_count == 0 ? it->target != it->pin.node : it->owner == it->pin.node)) {
-        move_call_off(it);
+        gf_map_move_call_off(it);
         return true;
     }
     if (it->move != 0) {

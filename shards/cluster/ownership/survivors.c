@@ -207,8 +207,7 @@ uint32_t gf_survivors_amend(const struct gf_survivors *survivors, struct gf_clus
     for (uint32_t id = 0; id < map->partitions_count; id++) {
         struct gf_map_partition *it = &map->partitions[id];
 
-        it->target = GF_NO_NODE;
-        it->move = 0;
+        gf_map_move_call_off(it);
         if (it->owner == GF_NO_NODE)
             continue;
         GF_ASSERT(it->since < map->version);
