@@ -204,15 +204,23 @@ static bool is_challenged(const struct gf_replica *replica, uint64_t peer,
     return !is_late && !is_standing(replica) && is_behind(message, &replica->history);
 }
 
+/* The wanted leader is not loyal to the one that it tries to replace. A follower that has heard
+ * its plea asks only once in three timeouts, and needs its vote. */
+static bool is_loyal(const struct gf_replica *replica, uint64_t peer)
+{
+    if (replica->wish.leader == replica->set->options.id && replica->wish.heir == 0 &&
+        !replica->leads)
+        return false;
+    return replica->leader != GF_NO_SEAT && replica->pleas < PLEAS_MAX &&
+           replica->leader != gf_seating_find(replica, peer) && replica->wish.leader != peer;
+}
+
 void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message)
 {
     bool is_pre_vote = (message->kind & GF_VOTE_PRE) != 0;
     bool is_due = is_pre_vote && plea_hear(replica, peer, message);
-    bool is_loyal = replica->leader != GF_NO_SEAT && replica->pleas < PLEAS_MAX &&
-                    replica->leader != gf_seating_find(replica, peer) &&
-                    replica->wish.leader != peer;
 
-    if ((is_loyal && !(message->kind & GF_VOTE_INVITED)) || is_below_floor(replica))
+    if ((is_loyal(replica, peer) && !(message->kind & GF_VOTE_INVITED)) || is_below_floor(replica))
         return;
     if (is_pre_vote && backs_wanted(replica, peer))
         return;
