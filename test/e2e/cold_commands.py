@@ -218,10 +218,15 @@ class OneCore(Ways, unittest.TestCase):
         self.await_disk(len(keys) + 1, ["k1"])
         self.addCleanup(self.client.call, "CONFIG", "SET", "maxmemory", 0)
         ask(self.client, [("CONFIG", "SET", "maxmemory", "64mb")])
+        lengths = transaction(("SET", "new", 1), *(("STRLEN", key) for key in keys))
+        if self.CORES > 1:   # without locks each command has its own limit (docs/disk.md)
+            self.assertEqual(ask(self.client, [*lengths, ("DEL", "new")])[-2:], [[b"OK", *[50000] * len(keys)], 1])
+            self.await_disk(len(keys) + 1, ["k1"])
+            lengths = [("WATCH", "l"), *lengths]
         for commands in ([("BITOP", "OR", "new", *keys)], [("BLPOP", *keys, 0)],
                          [("SORT", "l", "BY", "k*", "ALPHA", "STORE", "new")],
                          [("EVAL", "redis.call('SET', 'new', 1)", len(keys), *keys)],
-                         transaction(("SET", "new", 1), *(("STRLEN", key) for key in keys)), [("MGET", *keys)]):
+                         lengths, [("MGET", *keys)]):
             with self.subTest(commands[0][0]):
                 self.assertIn("OOM", str(self.client.pipeline(commands)[-1])[:200])
                 self.assertEqual(ask(self.client, [("EXISTS", "new")]), [0])
