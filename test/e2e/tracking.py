@@ -84,10 +84,17 @@ class Modes(TrackingCase):
         a, b = ([b"%s:%d" % (prefix, i) for i in range(10)] for prefix in (b"a", b"b"))
         pairs = [word for key in b + a + a for word in (key, "v")]
         for requests in ([("MSET", *pairs)], [("DEL", "absent", *a, *b)],
-                         [("MULTI",), *(("SET", key, "v") for key in a + b), ("EXEC",)]):
+                         [("MULTI",), ("MSET", *pairs), ("EXEC",)]):
             self.client.pipeline(requests)
             self.assertEqual([self.invalidated(direct), self.invalidated(direct)], [a, b])
             self.assertEqual(self.invalidated(target), a + b)
+        # An EXEC pauses between two commands when its time slice ends, and a push leaves then.
+        self.client.pipeline([("MULTI",), *(("SET", key, "v") for key in a + b), ("EXEC",)])
+        for client in direct, target:
+            keys = []
+            while len(keys) < len(a + b):
+                keys += self.invalidated(client)
+            self.assertEqual(keys, a + b)
 
     def test_redirect(self):
         target = self.open()
