@@ -179,11 +179,17 @@ void gf_consensus_open(struct gf_replica *replica)
 
     for (unsigned i = 0; i < count; i++)
         entries[i] = entry_of(gf_history_find(history, history->commit_index + 1 + i));
-    history->persisted_index = history->last_index;
     replica->raft = gf_step_create(replica->set->options.id);
     raft_set_election_timeout(replica->raft, JUMP_MS / 2);
     (void)step(replica, &event, NULL);
     gf_free(GF_MEMORY_LOG, entries);
+    /* The library takes all entries of a start for durable, and a sole voter commits them. But a
+     * start does not wait for a full disk, so the change of members that it made may not be. */
+    (void)gf_history_persist(history);
+    if (history->persisted_index < history->last_index) {
+        replica->raft->last_stored = history->persisted_index;
+        replica->raft->commit_index = history->commit_index;
+    }
 }
 
 void gf_consensus_close(struct gf_replica *replica)
