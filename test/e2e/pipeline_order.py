@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """Pipelines that store jobs and push them, in each layout. The simulator checks their races."""
 
+import contextlib
+import random
 import socket
 import unittest
 
@@ -69,6 +71,40 @@ class Replies(unittest.TestCase):
             names = (f"job{i}" for i in range(10_000))
             self.assertTrue(eventually(
                 lambda: self.check(cluster[0], next(names)) or cluster.is_settled(), 120))
+
+
+def noisy(name, count):
+    """Requests of every way, and the names that their events and messages bring."""
+    ways = (lambda k: [("SET", k[0], 1)], lambda k: [("SET", k[0], 1)], lambda k: [("PUBLISH", "news", k[0])],
+            lambda k: [("MSET", k[0], 1, k[1], 1)], lambda k: [("RPUSH", k[0], 1), ("GET", "nothing")],
+            lambda k: [("MULTI",), ("SET", k[0], 1), ("SET", k[1], 1), ("EXEC",)],
+            lambda k: [("EVAL", SCRIPT, 1, k[0])])
+    chance, requests, names = random.Random(name), [], []
+    for i in range(count):
+        keys = f"{name}:{i}:a", f"{name}:{i}:b"
+        more = chance.choice(ways)(keys)
+        requests += more
+        names += [word for request in more for word in request if word in keys]
+    return requests, names
+
+
+class Events(unittest.TestCase):
+    def check(self, node, name):
+        with contextlib.ExitStack() as stack:
+            client, *subscribers = (stack.enter_context(node.client(60)) for _ in range(5))
+            for subscriber in subscribers:
+                subscriber.call("PSUBSCRIBE", "*")
+            for turn, count in enumerate([400] + [4] * 100):
+                requests, names = noisy(f"{name}{turn}", count)
+                client.pipeline(requests)
+                for subscriber in subscribers:
+                    self.assertEqual([plain(subscriber.read())[-1].decode() for _ in names], names)
+
+    def test_subscribers_hear_a_pipeline_in_its_order(self):
+        for durability, gathers in ("none", "yes"), ("async", "no"), ("sync", "no"):
+            with self.subTest(durability), start_server("--notify-keyspace-events", "EA", "--gather-load", gathers,
+                                                        "--durability", durability, *SMALL, cores=3) as node:
+                self.check(node, durability)
 
 
 class OverNodes(unittest.TestCase):

@@ -92,9 +92,18 @@ static bool logs_need_order(const struct gf_worker *worker)
     return worker->record.on && (worker->durable.sync || !gf_record_is_replicated(&worker->record));
 }
 
-static bool events_need_order(const struct gf_conn *conn)
+bool gf_order_has_events(const struct gf_conn *conn)
 {
-    return gf_order_is_strict(conn) && gf_order_events_are_heard(conn->worker);
+    uint64_t order = conn->worker->settings.pipeline_order;
+    bool is_pipelined = conn->order.is_followed || (conn->attention & GF_ATTENTION_CHAIN);
+
+    return (order == GF_PIPELINE_STRICT || (order == GF_PIPELINE_PUSHES && is_pipelined)) &&
+           gf_order_events_are_heard(conn->worker);
+}
+
+bool gf_order_stays_home(const struct gf_conn *conn)
+{
+    return (conn->worker->attention & GF_ATTENTION_MONITOR) || gf_order_has_events(conn);
 }
 
 static bool stays_on_node(const struct gf_worker *worker, const struct gf_ahead *ahead)
@@ -118,7 +127,7 @@ static bool has_order(const struct gf_conn *conn, const struct gf_ahead *ahead,
     if (conn->order.is_away || !stays_on_node(conn->worker, ahead))
         return false;
     return (command && (command->flags & GF_READ)) || conn->jobs_count > 0 ||
-           !(logs_need_order(conn->worker) || events_need_order(conn));
+           !(logs_need_order(conn->worker) || gf_order_has_events(conn));
 }
 
 static void chain_begin(struct gf_conn *conn)
@@ -247,7 +256,7 @@ void gf_order_look_back(struct gf_conn *conn, const struct gf_ahead *ahead, bool
         conn->order.position = 0;
         return;
     }
-    if (events_need_order(conn) && !conn->tracking)
+    if (gf_order_has_events(conn) && !conn->tracking && !(command && (command->flags & GF_READ)))
         chain_begin(conn);
     if (runs_at_once || !command ||
         (!gf_command_is_exec(command) && (conn->transaction || (command->flags & GF_HOME))))
@@ -268,7 +277,7 @@ static __attribute__((noinline)) bool may_follow(struct gf_conn *conn, const str
 {
     if (is_unbound(conn, ahead) || has_order(conn, ahead, ahead->command))
         return true;
-    return !conn->order.is_away && !conn->order.is_loose && !events_need_order(conn) &&
+    return !conn->order.is_away && !conn->order.is_loose && !gf_order_has_events(conn) &&
            gf_batching_tie_span(conn->worker);
 }
 

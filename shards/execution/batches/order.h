@@ -1,6 +1,6 @@
 /* What a command of a pipeline waits for: see `pipeline-order`.
  *
- * On one node, commands take effect in order by themselves (batching.h). That leaves three things.
+ * On one node, commands take effect in order by themselves (batching.h). That leaves four things.
  *
  * KEYS and the like pass a long write, which then takes effect later than its place. So they wait
  * for one that is *followed* by more commands. After a *lone* one, what its client sends waits.
@@ -9,6 +9,9 @@
  * that from the epoch of their set. Otherwise the push waits until those are answered. That would
  * cost a wait for the disk for each push, so the next commands form a *chain*: they run as jobs,
  * which share their commits.
+ *
+ * The events of two cores may pass each other. So while events are heard, a pipeline's writes form
+ * a chain too, and all their events leave from the connection's core.
  *
  * Between nodes there is no order, so a push waits for earlier writes there, too (waves.h).
  */
@@ -29,9 +32,18 @@ enum gf_order_verdict {
     GF_ORDER_LATER, /* the dispatch ends before it */
 };
 
-/* gf_order_is_strict - all commands take effect in the order of the pipeline. A macro, because this
- * header cannot see the worker. */
-#define gf_order_is_strict(conn) ((conn)->worker->settings.pipeline_order == GF_PIPELINE_STRICT)
+/* gf_order_is_strict - all that the commands do keeps the order of the pipeline. A macro, because
+ * this header cannot see the worker. */
+#define gf_order_is_strict(conn)                                                                   \
+    ((conn)->worker->settings.pipeline_order == GF_PIPELINE_STRICT ||                              \
+     (GF_UNLIKELY((conn)->worker->audience.wants_command_events) && gf_order_has_events(conn)))
+
+/* gf_order_has_events - the events of the connection's pipeline must keep their order. */
+bool gf_order_has_events(const struct gf_conn *conn);
+
+/* gf_order_stays_home - its jobs must run on its own core: only from there do monitors and
+ * subscribers hear of its commands in order. */
+bool gf_order_stays_home(const struct gf_conn *conn);
 
 /* gf_order_admit - the next command of a connection that has requests under way, or waves.
  *

@@ -5,6 +5,7 @@
 #include "modules/registry.h"
 #include "shards/base/stats/timing.h"
 #include "shards/execution/batches/batching.h"
+#include "shards/execution/batches/order.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/dispatch/session.h"
 #include "shards/execution/jobs/request_run.h"
@@ -66,14 +67,13 @@ static void exec_here(struct gf_conn *conn, const struct gf_command *exec)
 }
 
 /* Of plain commands. A job runs on the core of its keys, if that is one: its commit is cheapest
- * there. But monitors see a connection's commands in order only if they come from its own core. */
+ * there. */
 static void exec_route(struct gf_conn *conn, const struct gf_command *exec, struct gf_plan *plan)
 {
     struct gf_worker *worker = conn->worker;
     bool spans = gf_plan_spans(plan, conn->transaction->flags);
     bool is_here = !spans && (plan->keys_count == 0 || plan->core == worker->core->id);
-    bool is_monitored = (worker->attention & GF_ATTENTION_MONITOR) != 0;
-    uint16_t owner = is_here || spans || is_monitored ? worker->core->id : plan->core;
+    uint16_t owner = is_here || spans || gf_order_stays_home(conn) ? worker->core->id : plan->core;
     struct gf_request *request;
 
     if (is_here && (plan->keys_count == 0 || gf_plan_is_free(plan, &worker->locks)) &&

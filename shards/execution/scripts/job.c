@@ -6,6 +6,7 @@
 #include "core/core.h"
 #include "modules/trait.h"
 #include "shards/execution/batches/batching.h"
+#include "shards/execution/batches/order.h"
 #include "shards/execution/dispatch/handover.h"
 #include "shards/execution/jobs/request_run.h"
 #include "shards/execution/pubsub/monitor.h"
@@ -174,13 +175,12 @@ static bool stays_gathered(const struct gf_worker *worker, const struct gf_eval 
     return false;
 }
 
-/* Scripts that roam all need the token, so they meet on one core and share batches there. Monitors
- * see a connection's commands in order only if they come from its own core. */
+/* Scripts that roam all need the token, so they meet on one core and share batches there. */
 static uint16_t core_for(const struct gf_conn *conn, const struct gf_eval *script)
 {
     const struct gf_worker *worker = conn->worker;
 
-    if (worker->core->count == 1 || (worker->attention & GF_ATTENTION_MONITOR))
+    if (worker->core->count == 1 || gf_order_stays_home(conn))
         return worker->core->id;
     if (gf_eval_habits(script) & GF_HABIT_ROAMS)
         return worker->core->count - 1;
