@@ -84,7 +84,7 @@ uint64_t gf_partition_flushed_count(const struct gf_partition *partition)
     return count;
 }
 
-void gf_partition_swap(struct gf_partition *partition, uint32_t a, uint32_t b)
+static void partition_swap(struct gf_partition *partition, uint32_t a, uint32_t b)
 {
     struct gf_keyspace *keyspace = partition->databases[a];
 
@@ -193,7 +193,7 @@ static void space_swap(struct gf_space *base, uint32_t a, uint32_t b)
 
         if (space->events)
             gf_events_swapped(space->events, partition, a, b);
-        gf_partition_swap(partition, a, b);
+        partition_swap(partition, a, b);
     }
 }
 

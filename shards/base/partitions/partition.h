@@ -77,9 +77,6 @@ void gf_partition_retire(struct gf_partition *partition, struct gf_keyspace *key
 /* gf_partition_flushed_count - keys that were cleared and are not freed yet. */
 uint64_t gf_partition_flushed_count(const struct gf_partition *partition);
 
-/* gf_partition_swap - what was in `a` is in `b` and the other way round. */
-void gf_partition_swap(struct gf_partition *partition, uint32_t a, uint32_t b);
-
 /* gf_partition_work - bounded background work: flushed keyspaces, growth, sliced frees.
  *
  * budget     objects or buckets to touch, about

@@ -134,7 +134,8 @@ static void conn_end(struct gf_conn *conn)
     conn_close_if_ended(conn);
 }
 
-void gf_receive_broken(struct gf_conn *conn)
+/* The requests that were received still run: a client may send a pipeline and hang up. */
+static void receive_broken(struct gf_conn *conn)
 {
     bool has_more_to_run = conn->in.size > 0 || conn->order.waves || conn->upstream;
 
@@ -179,7 +180,7 @@ void gf_receive_done(struct gf_op *op, int result)
     if (result == 0)
         conn_end(conn);
     else
-        gf_receive_broken(conn);
+        receive_broken(conn);
 }
 
 void gf_receive_resume(struct gf_op *op, int result)
@@ -204,5 +205,5 @@ void gf_receive_sent(struct gf_op *op, int result)
     if (gf_conn_send_done(conn, result))
         gf_handover_consider(conn);
     else if (result <= 0 && conn->state == GF_CONN_OPEN)
-        gf_receive_broken(conn);
+        receive_broken(conn);
 }

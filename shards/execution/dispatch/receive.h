@@ -14,9 +14,5 @@ void gf_receive_done(struct gf_op *op, int result);
 /* gf_receive_resume - a connection that was stopped goes on with its buffered input. */
 void gf_receive_resume(struct gf_op *op, int result);
 
-/* gf_receive_broken - the socket of an open connection has failed. The requests that were received
- * still run, because a client may send a pipeline and hang up without reading. */
-void gf_receive_broken(struct gf_conn *conn);
-
 /* gf_receive_sent - a send has completed. A connection without output may move to another core. */
 void gf_receive_sent(struct gf_op *op, int result);

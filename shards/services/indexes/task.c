@@ -151,7 +151,8 @@ bool gf_task_await(struct gf_task *task)
     return gf_budget_is_open(&task->budget);
 }
 
-void gf_task_call(struct gf_task *task, void (*call)(void *context), void *context)
+/* Runs a function on the core's stack, as anything must that may run commands. */
+static void task_call(struct gf_task *task, void (*call)(void *context), void *context)
 {
     task->call = call;
     task->call_context = context;
@@ -264,7 +265,7 @@ static bool claim_await(struct gf_task *task, struct gf_claim *claim, const bool
     while (!*is_granted && gf_task_await(task))
         continue;
     if (!*is_granted)
-        gf_task_call(task, claim_cancel, claim);
+        task_call(task, claim_cancel, claim);
     return *is_granted;
 }
 
@@ -347,7 +348,7 @@ void gf_task_close(struct gf_task *task)
     if (!key->is_locked)
         return;
     gf_heap_unpin(task->worker->heap);
-    gf_task_call(task, claim_release, &key->claim);
+    task_call(task, claim_release, &key->claim);
 }
 
 struct visit {

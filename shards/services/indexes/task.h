@@ -52,7 +52,7 @@ struct gf_task {
     struct gf_fiber *fiber;
     struct gf_timer timer;
     struct gf_task_key *open_key;
-    void (*call)(void *context); /* of gf_task_call */
+    void (*call)(void *context); /* to run on the core's stack */
     void *call_context;
     struct gf_fetch fetch;
     uint32_t prefetched_count; /* keys of a fetch that has not started */
@@ -88,9 +88,6 @@ void gf_task_wait(struct gf_task *task, uint64_t patience_ns);
 
 /* gf_task_await - a short gf_task_wait. Returns whether the budget is still open. */
 bool gf_task_await(struct gf_task *task);
-
-/* gf_task_call - runs a function on the core's stack, as anything must that may run commands. */
-void gf_task_call(struct gf_task *task, void (*call)(void *context), void *context);
 
 /* gf_task_open - finds a key, once no command holds it. The object stays as it is until
  * gf_task_close: writers wait while the task pauses. A task opens one key at a time.

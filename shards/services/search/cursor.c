@@ -154,7 +154,7 @@ static void cursor_lend(struct gf_search_cursor *cursor, struct gf_origin *origi
     origin->cursor = cursor;
 }
 
-const char *gf_cursor_unknown_text(enum gf_cursor_verb verb)
+static const char *cursor_unknown_text(enum gf_cursor_verb verb)
 {
     return verb == GF_CURSOR_DEL ? "Cursor does not exist" : "Cursor not found";
 }
@@ -169,7 +169,7 @@ void gf_cursor_serve(struct gf_origin *origin, struct gf_runner *runner,
 
     if (!cursor || !instance || cursor->schema != instance->schema ||
         cursor->order.user != origin->order.user || cursor->is_borrowed || is_over(worker, cursor))
-        gf_runner_fail(runner, gf_cursor_unknown_text(call->verb));
+        gf_runner_fail(runner, cursor_unknown_text(call->verb));
     else if (call->verb == GF_CURSOR_DEL)
         cursor_destroy(cursor, worker);
     else if (call->verb == GF_CURSOR_ACK)
@@ -269,7 +269,7 @@ void gf_cursor_ask(struct gf_origin *origin, struct gf_buf *question)
         return;
     if (origin->cursor && origin->cursor->order.index_id != origin->order.index_id) {
         if (origin->cursor->entry.id != 0) {
-            gf_runner_fail(&origin->runner, gf_cursor_unknown_text(GF_CURSOR_READ));
+            gf_runner_fail(&origin->runner, cursor_unknown_text(GF_CURSOR_READ));
             return;
         }
         gf_cursor_return(origin, origin->conn->worker); /* a new one can begin again */

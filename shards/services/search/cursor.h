@@ -32,9 +32,6 @@ struct gf_cursor_call {
 /* gf_cursor_is_wanted - false for that of a large query without WITHCURSOR. */
 bool gf_cursor_is_wanted(const struct gf_search_cursor *cursor);
 
-/* gf_cursor_unknown_text - the error if the user has no such cursor. */
-const char *gf_cursor_unknown_text(enum gf_cursor_verb verb);
-
 /* On the cursor's core, while the origin waits:
  * gf_cursor_serve - does all of DEL and ACK. READ borrows origin->cursor. It may fail the runner.
  * gf_cursor_return - frees the cursor, unless the origin's reply has its id and is no error. */

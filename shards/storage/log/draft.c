@@ -62,20 +62,14 @@ bool gf_draft_is_large(const struct gf_worker *worker, const struct gf_value *va
            type_of(worker, value)->length(value->pointer) * ELEMENT_SIZE > whole_size_max;
 }
 
-bool gf_draft_words_are_large(const struct gf_worker *worker, const struct gf_bytes *words,
-                              uint32_t count)
+bool gf_draft_words_suffice(const struct gf_worker *worker, const struct gf_run *run)
 {
     size_t size = 0;
 
-    for (uint32_t i = 0; i < count; i++)
-        size += words[i].size;
-    return size > worker->settings.log_piece_size * WORDS_PIECES;
-}
-
-bool gf_draft_words_suffice(const struct gf_worker *worker, const struct gf_run *run)
-{
+    for (uint32_t i = 0; i < run->words_count; i++)
+        size += run->words[i].size;
     return gf_record_takes_words(worker, run) &&
-           !gf_draft_words_are_large(worker, run->words, run->words_count);
+           size <= worker->settings.log_piece_size * WORDS_PIECES;
 }
 
 bool gf_draft_is_possible(const struct gf_worker *worker, const struct gf_value *value)

@@ -47,10 +47,6 @@ const void *gf_draft_address(const struct gf_value *value);
  * rewrite (compact_keys.h), or as a draft. */
 bool gf_draft_is_large(const struct gf_worker *worker, const struct gf_value *value, size_t memory);
 
-/* gf_draft_words_are_large - the log prefers the value that these words store. */
-bool gf_draft_words_are_large(const struct gf_worker *worker, const struct gf_bytes *words,
-                              uint32_t count);
-
 /* gf_draft_words_suffice - the log will take the words of `run`, and no value. */
 bool gf_draft_words_suffice(const struct gf_worker *worker, const struct gf_run *run);
 

@@ -199,8 +199,8 @@ static uint32_t log_format(const struct gf_settings *settings, bool is_member)
     return is_member || settings->log_piece_size == 0 ? FORMAT_WITHOUT_PIECES : 0;
 }
 
-/* The logs of all former cores come first. */
-void gf_loading_open_log(struct gf_worker *worker, const struct gf_replicas_options *replicas)
+/* The logs of all former cores come first. replicas: NULL on a single node. */
+static void loading_open_log(struct gf_worker *worker, const struct gf_replicas_options *replicas)
 {
     const struct gf_server *server = worker->server;
     const struct gf_settings *settings = &worker->settings;
@@ -247,7 +247,7 @@ static void loading_next(struct gf_op *op, int result)
     gf_journal_close(worker->durable.journal);
     gf_replay_next_log(&worker->replay);
     loading->former++;
-    gf_loading_open_log(worker, NULL);
+    loading_open_log(worker, NULL);
 }
 
 /* ---- serving ------------------------------------------------------------------------------- */
@@ -412,7 +412,7 @@ void gf_loading_open_member(struct gf_worker *worker, const struct gf_charter *c
     };
 
     memcpy(replicas.founders, charter->founders, sizeof(replicas.founders));
-    gf_loading_open_log(worker, &replicas);
+    loading_open_log(worker, &replicas);
     worker->durable.replicas = gf_journal_replicas(worker->durable.journal);
     gf_progress_start(worker);
 }
@@ -493,7 +493,7 @@ void gf_loading_start(struct gf_worker *worker)
     loading->meet.fired = loading_meet;
     gf_replay_init(&worker->replay, worker);
     gf_salvage_start(worker);
-    gf_loading_open_log(worker, NULL);
+    loading_open_log(worker, NULL);
     gf_progress_start(worker);
 }
 

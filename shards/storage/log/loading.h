@@ -57,12 +57,6 @@ struct gf_loading {
 void gf_loading_start(struct gf_worker *worker);
 void gf_loading_stop(struct gf_worker *worker);
 
-/* gf_loading_open_log - opens the core's next log as durable.journal, for durable.owner.
- *
- * replicas   NULL on a single node.
- */
-void gf_loading_open_log(struct gf_worker *worker, const struct gf_replicas_options *replicas);
-
 /* For a member of a cluster, in place of gf_loading_start; `changed` as in gf_replicas_options.
  * gf_loading_member_opened - from durable.owner.opened. Returns whether the log is open.
  * gf_loading_logs_opened - on core 0: from now on, a log that is missing was lost. */
