@@ -1,15 +1,16 @@
 #!/usr/bin/python3
 """A start that takes a while: what clients are told meanwhile, and INFO and the log say of it."""
 
+import contextlib
 import os
 import sys
 import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from support import durable, resp                        # noqa: E402
-from support.fixture import binary, eventually, run      # noqa: E402
-from support.server import SANITIZED                     # noqa: E402
+from support import durable, resp                                   # noqa: E402
+from support.fixture import binary, eventually, run, start_server   # noqa: E402
+from support.server import SANITIZED                                # noqa: E402
 
 KEYS = 200000 if SANITIZED else 1000000   # about a second
 AT_ONCE = 1000   # keys of an MSET; in the log each is a command of its own
@@ -17,6 +18,15 @@ STARTS = 5       # at most: a test that stalls can miss a whole one
 
 FIELDS = ("loading_start_time", "loading_total_bytes", "loading_rdb_used_mem",
           "loading_loaded_bytes", "loading_loaded_perc", "loading_eta_seconds")
+
+
+def accepts(server):
+    try:
+        with server.client(timeout=60) as client:
+            client.call("PING")
+    except (OSError, resp.Closed):
+        return False
+    return True
 
 
 class Loading(durable.KeptCase, unittest.TestCase):
@@ -41,18 +51,11 @@ class Loading(durable.KeptCase, unittest.TestCase):
             ping, info = client.pipeline([("PING",), ("INFO", "persistence")])
         return ping, dict(line.split(":", 1) for line in info.value.decode().splitlines()[1:])
 
-    def is_listening(self):
-        try:
-            self.info()
-        except (OSError, resp.Closed):
-            return False
-        return True
-
     def follow(self):
         """All of INFO, from a new start until it is loaded."""
         seen = []
         self.load()
-        self.assertTrue(eventually(self.is_listening, 20))
+        self.assertTrue(eventually(lambda: accepts(self.server), 20))
         while not seen or seen[-1]["loading"] == "1":
             ping, info = self.info()
             if info["loading"] == "1":   # it was when PING came, too
@@ -91,7 +94,7 @@ class Loading(durable.KeptCase, unittest.TestCase):
     def answers_to_get(self):
         """Their kinds and errors, from a new start until it is loaded."""
         self.load()
-        self.assertTrue(eventually(self.is_listening, 20))
+        self.assertTrue(eventually(lambda: accepts(self.server), 20))
         answers = set()
         loading = True
         with self.server.client(timeout=60) as client:
@@ -111,6 +114,31 @@ class Loading(durable.KeptCase, unittest.TestCase):
             if len(answers) > 1:
                 break
         self.assertEqual(len(answers), 2, answers)
+
+
+class Writes(unittest.TestCase):
+    def test_a_core_that_still_reads_loses_no_write_to_the_key_of_another(self):
+        """With a subscriber of their events, a pipeline's writes would run on its connection's core."""
+        options = "--durability", "async", "--notify-keyspace-events", "E$", "--gather-load", "no"
+        with start_server(*options, cores=2) as server, contextlib.ExitStack() as stack:
+            with server.client(timeout=60) as client:   # the second core has {b}, and the first {a}
+                for first in range(0, KEYS, AT_ONCE):
+                    client.call("MSET", *(word for i in range(first, first + AT_ONCE) for word in (f"{{b}}{i}", i)))
+            server.end()
+            server.restart(*options, ready=False)
+            self.assertTrue(eventually(lambda: accepts(server), 20))
+            subscriber, *clients = (stack.enter_context(server.client(timeout=60)) for _ in range(13))
+            subscriber.call("SUBSCRIBE", "anything")
+            count, is_loading = 0, True
+            while is_loading:
+                for client in clients:
+                    *replies, ping = client.pipeline([("INCR", "{a}")] * 2 + [("PING",)])
+                    count += sum(not reply.is_error() for reply in replies)
+                    is_loading &= ping != resp.PONG
+            server.end()
+            server.restart(*options)
+            with server.client() as client:
+                self.assertEqual(int(client.call("GET", "{a}").value or 0), count)
 
 
 if __name__ == "__main__":

@@ -91,12 +91,13 @@ def noisy(name, count):
 class Events(unittest.TestCase):
     def check(self, node, name):
         with contextlib.ExitStack() as stack:
-            client, *subscribers = (stack.enter_context(node.client(60)) for _ in range(5))
+            subscribers = [stack.enter_context(node.client(60)) for _ in range(4)]
             for subscriber in subscribers:
                 subscriber.call("PSUBSCRIBE", "*")
             for turn, count in enumerate([400] + [4] * 100):
                 requests, names = noisy(f"{name}{turn}", count)
-                client.pipeline(requests)
+                with node.client(60) as client:
+                    client.pipeline([("GET", "nothing")] * (turn % 4) + requests)
                 for subscriber in subscribers:
                     self.assertEqual([plain(subscriber.read())[-1].decode() for _ in names], names)
 

@@ -97,8 +97,23 @@ bool gf_order_has_events(const struct gf_conn *conn)
     uint64_t order = conn->worker->settings.pipeline_order;
     bool is_pipelined = conn->order.is_followed || (conn->attention & GF_ATTENTION_CHAIN);
 
-    return (order == GF_PIPELINE_STRICT || (order == GF_PIPELINE_PUSHES && is_pipelined)) &&
-           gf_order_events_are_heard(conn->worker);
+    if (order == GF_PIPELINE_KEYS ||
+        (order == GF_PIPELINE_PUSHES && (!is_pipelined || conn->tracking)))
+        return false;
+    return gf_order_events_are_heard(conn->worker);
+}
+
+/* The command may write, and its events must leave from the connection's core. */
+static bool chains_for_events(const struct gf_conn *conn, const struct gf_command *command)
+{
+    const struct gf_worker *worker = conn->worker;
+
+    if (command && !(command->traits & GF_RUNS_SCRIPT) &&
+        ((command->flags & (GF_READ | GF_HOME)) || (command->traits & GF_PINGS)))
+        return false;
+    return (conn->order.is_followed || worker->settings.pipeline_order == GF_PIPELINE_STRICT) &&
+           !worker->layout.splits_keys && !conn->tracking && !is_exempt(conn) &&
+           gf_order_has_events(conn);
 }
 
 bool gf_order_stays_home(const struct gf_conn *conn)
@@ -145,9 +160,11 @@ static enum gf_order_verdict wait_and_chain(struct gf_conn *conn)
     return wait_for_all(conn);
 }
 
+/* A job runs at home, which logs nothing while it still reads its own log. */
 bool gf_order_chains(struct gf_conn *conn, const struct gf_command *command)
 {
-    if (conn->session.commands >= conn->order.chain_end || conn->tracking)
+    if (conn->session.commands >= conn->order.chain_end || conn->tracking ||
+        (conn->worker->attention & GF_ATTENTION_LOADING))
         conn->attention &= ~(uint32_t)GF_ATTENTION_CHAIN;
     return (conn->attention & GF_ATTENTION_CHAIN) && !gf_command_is_strict(command) &&
            ((command->flags & GF_WRITE) || conn->jobs_count > 0);
@@ -256,7 +273,7 @@ void gf_order_look_back(struct gf_conn *conn, const struct gf_ahead *ahead, bool
         conn->order.position = 0;
         return;
     }
-    if (gf_order_has_events(conn) && !conn->tracking && !(command && (command->flags & GF_READ)))
+    if (chains_for_events(conn, command))
         chain_begin(conn);
     if (runs_at_once || !command ||
         (!gf_command_is_exec(command) && (conn->transaction || (command->flags & GF_HOME))))
@@ -275,6 +292,8 @@ void gf_order_note(struct gf_conn *conn, const struct gf_command *exec)
 
 static __attribute__((noinline)) bool may_follow(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
+    if (chains_for_events(conn, ahead->command))
+        return false;
     if (is_unbound(conn, ahead) || has_order(conn, ahead, ahead->command))
         return true;
     return !conn->order.is_away && !conn->order.is_loose && !gf_order_has_events(conn) &&

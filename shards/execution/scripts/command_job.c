@@ -122,6 +122,7 @@ void gf_scripts_start_command(struct gf_request *request, struct gf_plan *plan)
         gf_job_create(request, plan->keys_count + (is_plain ? 0 : transaction->commands_count));
     const uint64_t *hashes = gf_plan_hashes(plan);
 
+    GF_VERIFY(worker->durable.open || !gf_loading_is_on(worker)); /* it could log nothing */
     for (uint32_t i = 0; i < plan->keys_count; i++)
         job->keys[i] = (struct gf_hold_key){.hash = hashes[i], .partition = plan->partitions[i]};
     job->keys_count = plan->keys_count;
