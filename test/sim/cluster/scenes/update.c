@@ -1,6 +1,7 @@
 /* A rolling update to a release of the future, which has one more write command. */
 #include "modules/registry.h"
 #include "shards/base/partitions/release.h"
+#include "shards/cluster/one_leader/gate.h"
 #include "shards/cluster/peers/identity.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/health.h"
@@ -99,6 +100,17 @@ static void refusal_expect(struct sim_member *member, const char *request)
     sim_probe_close(&probe);
 }
 
+static bool is_loading(const struct sim_member *member)
+{
+    const struct gf_server *server = &member->node.server;
+
+    for (uint16_t core = 0; member->runs && core < server->cores_count; core++) {
+        if (gf_gate_is_loading(&server->workers[core]))
+            return true;
+    }
+    return false;
+}
+
 static void old_version_expect(struct sim_cluster *cluster)
 {
     struct sim_member *leader;
@@ -113,6 +125,7 @@ static void old_version_expect(struct sim_cluster *cluster)
 
         if (!member->runs || !member->release)
             continue;
+        SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, !is_loading(member));
         refusal_expect(member, "NOVEL novel");
         refusal_expect(member, "SET novel 1 KEEPTTL");
         refusal_expect(member, "MULTI;NOVEL novel");
