@@ -12,6 +12,7 @@ from run import brief
 from support.server import PATIENCE
 from templates import COMMANDS, FLUSHES
 
+FLUSH_IN_DOUBT_S = 3
 INVALIDATION_S = 12 * PATIENCE   # longer than any fault
 _twin_databases = itertools.cycle((8, 10))
 _thread = threading.local()
@@ -25,6 +26,8 @@ def twin(run, chance):
     plan = run.plan
     if not hasattr(_thread, "database"):
         _thread.database = next(_twin_databases)
+    if getattr(_thread, "may_flush", False):   # a request without a reply can still run
+        run.goes_on(FLUSH_IN_DOUBT_S)
     database = _thread.database
     client, model = Client(run, chance.choice(run.nodes), database), Conn(run.model)
     make = Maker(run, chance, COMMANDS + FLUSHES * (plan.flushes and not plan.loses_nodes),
@@ -32,7 +35,10 @@ def twin(run, chance):
     model.call("SELECT", database)
     while run.goes_on():
         requests = make.batch()
-        for request, got, right in zip(requests, client.pipeline(requests), model.pipeline(requests)):
+        _thread.may_flush = any(name in str(requests) for name in ("FLUSHDB", "SWAPDB"))
+        replies = client.pipeline(requests)
+        _thread.may_flush = False
+        for request, got, right in zip(requests, replies, model.pipeline(requests)):
             run.counts["compared"] += 1
             if got == right:
                 continue
