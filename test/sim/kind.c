@@ -21,6 +21,7 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
                  {"operates", &kind->operates},
                  {"stops", &kind->stops},
                  {"listens", &kind->listens},
+                 {"notifies", &kind->notifies},
                  {"slices", &kind->slices},
                  {"scripts", &kind->scripts},
                  {"waits", &kind->waits},
@@ -142,6 +143,15 @@ static void pairs_settle(struct sim_world *world, struct gf_settings *settings)
         settings->pipeline_order = GF_PIPELINE_STRICT;
 }
 
+/* No write may be refused, and publishers are silent while there are monitors. */
+static void notifies_settle(struct sim_kind *kind, struct gf_settings *settings)
+{
+    kind->listens = true;
+    kind->evicts = kind->evicts_all = kind->monitors = false;
+    settings->pipeline_order = GF_PIPELINE_STRICT;
+    strcpy(settings->notify_keyspace_events, "E$");
+}
+
 void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
 {
     static const uint64_t elements[] = {1, 2, 5, 30};
@@ -151,6 +161,8 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         tls_settle(&world->climate);
     if (kind->users)
         users_settle(kind, settings);
+    if (kind->notifies)
+        notifies_settle(kind, settings);
     if (kind->pairs)
         pairs_settle(world, settings);
     if (kind->splits)
@@ -207,7 +219,7 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
              kind->sets_clock ? " sets-clock" : "",
              kind->evicts_all ? " evicts-all"
              : kind->evicts   ? " evicts"
@@ -220,5 +232,6 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
              kind->rewrites ? " rewrites" : "", kind->scripts ? " scripts" : "",
              kind->pieces ? " pieces" : "", kind->tls ? " tls" : "", kind->users ? " users" : "",
              kind->pushes ? " pushes" : "", kind->counts ? " counts" : "",
-             kind->splits ? " splits" : "", kind->pairs ? " pairs" : "", kind->cold ? " cold" : "");
+             kind->splits ? " splits" : "", kind->pairs ? " pairs" : "", kind->cold ? " cold" : "",
+             kind->notifies ? " notifies" : "");
 }

@@ -39,6 +39,7 @@ struct publish {
     struct sim_request request;
     struct sim_publishers *publishers;
     struct sim_publisher *publisher;
+    bool is_write;
 };
 
 static void publish_answered(struct sim_request *request, const struct sim_reply *reply)
@@ -47,8 +48,11 @@ static void publish_answered(struct sim_request *request, const struct sim_reply
     struct sim_publishers *publishers = publish->publishers;
 
     if (reply) {
-        if (reply->kind != SIM_REPLY_INTEGER || reply->integer < 0 ||
-            reply->integer > publishers->listeners)
+        if (reply->kind == SIM_REPLY_ERROR)
+            sim_fail(publishers->world, "a publisher is refused: %.*s", (int)reply->text.size,
+                     reply->text.data);
+        if (!publish->is_write && (reply->kind != SIM_REPLY_INTEGER || reply->integer < 0 ||
+                                   reply->integer > publishers->listeners))
             sim_fail(publishers->world, "PUBLISH: %lld receivers, but %u ever asked",
                      (long long)reply->integer, publishers->listeners);
         publish->publisher->answered++;
@@ -65,9 +69,17 @@ void sim_publisher_play(struct sim_publishers *publishers, struct sim_publisher 
     publish->publishers = publishers;
     publish->publisher = publisher;
     publish->request.answered = publish_answered;
-    sim_command_print(&command, "PUBLISH");
-    sim_command_print(&command, "p:%u", publisher->id);
-    sim_command_print(&command, "%u", ++publisher->queued);
+    publish->is_write = publishers->world->kind.notifies && !sim_one_in(publishers->world, 4);
+    publisher->queued++;
+    if (publish->is_write) {
+        sim_command_print(&command, "SET");
+        sim_command_print(&command, "p:%u:%u", publisher->id, publisher->queued);
+        sim_command_print(&command, "1");
+    } else {
+        sim_command_print(&command, "PUBLISH");
+        sim_command_print(&command, "p:%u", publisher->id);
+        sim_command_print(&command, "%u", publisher->queued);
+    }
     sim_client_send(client, &command, &publish->request);
     sim_command_deinit(&command);
 }
@@ -80,7 +92,7 @@ void sim_listener_ask(struct sim_listener *listener, struct sim_publishers *publ
     *listener = (struct sim_listener){.publishers = publishers};
     publishers->listeners++;
     sim_command_print(command, "PSUBSCRIBE");
-    sim_command_print(command, "p:*");
+    sim_command_print(command, publishers->world->kind.notifies ? "*" : "p:*");
 }
 
 static void counts_append(struct gf_buf *counts, uint32_t count)
@@ -114,6 +126,20 @@ static uint32_t queued_before(const struct sim_listener *listener, uint32_t id)
     return queued ? *queued : 0;
 }
 
+/* false: it is the event of another client's key. */
+static bool message_parse(const struct sim_reply *reply, uint32_t *ret_id, uint32_t *ret_number)
+{
+    const char *channel = reply->elements[2].text.data, *message = reply->elements[3].text.data;
+    bool is_event = channel[0] == '_';
+    char *end;
+
+    if (is_event && (reply->elements[3].text.size < 2 || memcmp(message, "p:", 2) != 0))
+        return false;
+    *ret_id = (uint32_t)strtoul((is_event ? message : channel) + 2, &end, 10);
+    *ret_number = (uint32_t)strtoul(is_event ? end + 1 : message, NULL, 10);
+    return true;
+}
+
 bool sim_listener_take(struct sim_listener *listener, const struct sim_reply *reply)
 {
     struct sim_world *world;
@@ -128,8 +154,11 @@ bool sim_listener_take(struct sim_listener *listener, const struct sim_reply *re
     world = listener->publishers->world;
     if (!listener->begun)
         sim_fail(world, "a message came before the subscription was confirmed");
-    id = (uint32_t)strtoul(reply->elements[2].text.data + 2, NULL, 10);
-    number = (uint32_t)strtoul(reply->elements[3].text.data, NULL, 10);
+    if (!message_parse(reply, &id, &number))
+        return true;
+    /* A PUBLISH waits for new subscribers, and an event does not. So the start may have holes. */
+    if (world->kind.notifies && number <= queued_before(listener, id))
+        return true;
     while (!counts_at(&listener->heard, id))
         counts_append(&listener->heard, 0);
     heard = counts_at(&listener->heard, id);

@@ -5,6 +5,8 @@
  * without a hole and nothing twice, from the first message at the latest that was queued after the
  * subscription was confirmed, and, when all is quiet at the end, up to the last that was answered.
  * And no PUBLISH may be answered with fewer receivers than heard it, or more than there can be.
+ *
+ * With `--kind notifies`, most messages are the keyspace events of keys that the publisher sets.
  */
 #pragma once
 

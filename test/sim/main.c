@@ -7,7 +7,7 @@
  *   sim --kind KIND ...                   every run does that, too, and the same again: sets-clock,
  *                                         evicts, monitors, speaks3, operates, stops, listens,
  *                                         slices, waits, keeps, late, crashes, fills, rewrites,
- *                                         scripts, pieces, tls, users, cold, defrag
+ *                                         scripts, pieces, tls, users, cold, defrag, notifies
  *   sim --cold ...                        --kind cold, as in the other simulators
  *
  * A run that fails says why and how to repeat it, and ends the process by SIGABRT.

@@ -164,9 +164,9 @@ static void player_connect(struct sim_player *player)
     player->publisher = NULL;
     if (world->kind.tls && sim_one_in(world, 2))
         port = SIM_TLS_PORT;
-    /* On a core's port DBSIZE and KEYS are about a part of the keys: nobody checks that here. */
+    /* On a core's port DBSIZE, KEYS and events are about a part of the keys: nobody checks that. */
     if (server->core_ports_first != 0 && !solid && player->manner != SIM_OPERATOR &&
-        sim_one_in(world, 8)) {
+        !world->kind.notifies && sim_one_in(world, 8)) {
         one_core = true;
         port = (uint16_t)(server->core_ports_first + sim_below(world, server->cores_count));
     }

@@ -459,7 +459,8 @@ void sim_shared_operate(struct sim_shared *shared, struct sim_client *client)
         sim_command_print(&command, "%" PRIu64, sim_size(shared->world, 16));
     } else if (strcmp(lines[index][1] ? lines[index][1] : "", "SET") == 0) {
         /* So little that whatever grows is refused, or no limit. */
-        bool squeezes = sim_one_in(shared->world, 4) && !shared->world->kind.pairs;
+        bool squeezes = sim_one_in(shared->world, 4) && !shared->world->kind.pairs &&
+                        !shared->world->kind.notifies;
 
         shared->world->squeezed |= squeezes;
         sim_command_print(&command, "maxmemory");

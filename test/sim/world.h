@@ -90,6 +90,7 @@ struct sim_kind {
     bool evicts_all;       /* ... or any key                                              */
     bool monitors;         /* somebody watches                                            */
     bool listens;          /* somebody is subscribed to what others publish               */
+    bool notifies;         /* ... and to keyspace events                                  */
     bool waits;            /* many wait for keys, and for long                            */
     bool pushes;           /* pipelines store jobs, and push their numbers */
     bool splits;           /* few commands take locks, so most commands are rows */
