@@ -85,6 +85,8 @@ class Writer(threading.Thread):
     def send(self, client):
         steps = range(self.acknowledged + 1, self.acknowledged + 1 + STEPS_AT_ONCE)
         replies = client.pipeline([words for step in steps for words in self.commands(step)])
+        inner = [item for reply in replies if reply.kind == "*" for item in reply.value or ()]
+        self.wrong += [item for item in inner if item.is_error()]
         errors = [reply for reply in replies if reply.is_error()]
         self.errors.update(error.value.split()[0].decode() for error in errors[:1])
         if not errors:
@@ -157,6 +159,19 @@ class Splits(Writer):
         return [answer(node, "MGET", *self.keys(*(f"{kind}{it}" for it in steps))) for kind in "ab"]
 
 
+class Pipelines(Splits):
+    """MULTI of independent writes, and of reads, as redis-py wraps a pipeline."""
+
+    def commands(self, step):
+        keys = self.keys(*(f"{kind}{step}" for kind in "ab"))
+        return [("MULTI",), *(("SET", key, element(step)) for key in keys), ("EXEC",),
+                ("MULTI",), *(("GET", key) for key in keys), ("EXEC",)]
+
+    def check(self, steps, replies):
+        self.wrong += [reply for step, reply in zip(steps, replies[7::8])
+                       if resp.plain(reply) != [element(step)] * 2]
+
+
 class Update(Case):
     has_log = True
     shared = None
@@ -175,7 +190,8 @@ class Update(Case):
         self.turns = itertools.count(1)
         self.write_all_types()
         self.writers = [Transactions(self.cluster, "multi"), Scripts(self.cluster, "script"),
-                        Scripts(self.cluster, "{tagged}"), Splits(self.cluster, "split")]
+                        Scripts(self.cluster, "{tagged}"), Splits(self.cluster, "split"),
+                        Pipelines(self.cluster, "pipeline")]
         for writer in self.writers:
             writer.start()
             self.addCleanup(writer.join)
