@@ -108,7 +108,7 @@ static void kept_clear(struct gf_group_history *history)
         kept_drop(history, history->first_kept);
 }
 
-/* A node with a full disk starts before its first entries are written, as if they were. */
+/* A node with a full disk starts before its first entries are written. */
 static bool is_on_disk(const struct gf_group_history *history, uint64_t index)
 {
     uint64_t batch = gf_history_find(history, index)->batch;
