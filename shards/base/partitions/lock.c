@@ -130,6 +130,7 @@ uint64_t gf_locks_held_since(const struct gf_locks *locks, uint32_t id, uint64_t
     const struct gf_lock_wait *placed = gf_lock_first_placed(&locks->partitions[id]);
     uint64_t since_ms = held ? gf_container(held, struct gf_lock_key, held_link)->since_ms : now_ms;
 
+    since_ms = since_ms < now_ms ? since_ms : now_ms;
     return placed && placed->since_ms < since_ms ? placed->since_ms : since_ms;
 }
 

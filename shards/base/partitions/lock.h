@@ -146,7 +146,7 @@ static inline bool gf_locks_let_tidy(const struct gf_locks *locks, uint32_t part
 }
 
 /* gf_locks_held_since - no command that holds a key of this partition, or is placed there, began
- * before this time; now_ms if there is none. */
+ * before this time, which is now_ms at the latest. */
 uint64_t gf_locks_held_since(const struct gf_locks *locks, uint32_t partition_id, uint64_t now_ms);
 
 /* gf_locks_backdate - the holder of this key began at since_ms, perhaps before it got the key. */

@@ -32,12 +32,13 @@ struct visit {
     bool is_cold;                    /* the value at `stop` has to be read */
 };
 
-/* What has expired by then is not written. */
+/* What has expired by then is not written. A command that waits may still run at its own time. */
 static uint64_t walk_time_ms(const struct gf_worker *worker)
 {
-    return gf_hidden_keeps_expired(worker, worker->compact.walk.db)
-               ? 0
-               : gf_source_clock_now_ms(worker);
+    if (gf_hidden_keeps_expired(worker, worker->compact.walk.db))
+        return 0;
+    return gf_locks_held_since(&worker->locks, worker->compact.partition,
+                               gf_source_clock_now_ms(worker));
 }
 
 /* Only a value outside its object can have a tap. */

@@ -94,6 +94,49 @@ Test(compact_walk, begins_at_the_front_of_the_database_behind_a_flushed_one)
     node_client_expect(&client, "+OK\r\n:200\r\n");
 }
 
+/* A key of that partition. */
+static void key_in(uint16_t partition, char ret_key[16])
+{
+    uint32_t i = 0;
+
+    do
+        (void)snprintf(ret_key, 16, "k%u", i++);
+    while (gf_router_partition(&node.server.router, gf_bytes_of(ret_key)) != partition);
+}
+
+/* The transaction does not hold that key yet, so the walk does not stop at it. */
+Test(compact_walk, writes_an_expired_key_that_is_alive_for_a_waiting_transaction)
+{
+    char mortal[16], locked[16], here[16];
+    struct node_lock lock;
+    struct gf_core *core;
+
+    start(2, 4);
+    key_in(node_worker(&node, 1)->owned[0], mortal);
+    key_in(node_worker(&node, 1)->owned[1], locked);
+    node_key(&node, 0, 0, here);
+    node_client_format(&client, "RPUSH %s a\r\nPEXPIRE %s 60000\r\n", mortal, mortal);
+    node_client_expect(&client, ":1\r\n:1\r\n");
+    node_lock(&node, &lock, locked);
+    node_client_format(&client, "MULTI\r\nLSET %s 0 b\r\nPERSIST %s\r\nMSET %s 1 %s 1\r\nEXEC\r\n",
+                       mortal, mortal, locked, here);
+    node_turn_all(&node, 10);
+    core = node_enter(&node, 1)->core;
+    gf_core_raise_clock(core, core->wall_us + 100000000);
+    gf_compact_now(node_worker(&node, 1));
+    while (node_worker(&node, 1)->compact.rounds == 0)
+        node_turn_all(&node, 1);
+    node_unlock(&node, &lock);
+    node_client_expect(&client,
+                       "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n+OK\r\n:1\r\n+OK\r\n");
+    while (node_worker(&node, 1)->compact.asked)
+        node_turn_all(&node, 1);
+    stop();
+    start(2, 4);
+    node_client_format(&client, "LINDEX %s 0\r\n", mortal);
+    node_client_expect(&client, "$1\r\nb\r\n");
+}
+
 /* Rewrites a string of 2 MiB, while a client sends a command in every turn in which it may. Returns
  * the bytes that were appended meanwhile. */
 static uint64_t rewrite_in_storm(const char *command, uint64_t piece_size)
