@@ -391,7 +391,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_slicing_init(worker);
     gf_source_init(worker);
     gf_balance_init(worker);
-    gf_borrow_init(worker);
+    worker->borrowing.at_hand[worker->core->id] = worker;
     gf_batching_init(worker);
     gf_scripts_init(worker);
     worker_take_partitions(worker);

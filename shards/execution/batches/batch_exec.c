@@ -135,7 +135,7 @@ bool gf_batching_add_exec(struct gf_conn *conn, const struct gf_command *exec)
         return false;
     rows_put(conn, transaction);
     if (writes || gf_order_is_strict(conn))
-        gf_order_note(conn, exec);
+        gf_order_note(&conn->order, exec, 0);
     worker->counters.commands_multi += owners.are_several;
     worker->counters.commands_remote += !owners.are_several;
     transaction->exec = exec;

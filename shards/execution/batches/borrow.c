@@ -13,11 +13,6 @@
 
 #define KEYS_MAX 256u /* more would keep all those cores for too long */
 
-void gf_borrow_init(struct gf_worker *worker)
-{
-    worker->borrowing.at_hand[worker->core->id] = worker;
-}
-
 struct gf_worker *gf_borrow_take(struct gf_worker *worker, uint16_t id)
 {
     struct gf_borrowing *borrowing = &worker->borrowing;

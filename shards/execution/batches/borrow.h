@@ -34,8 +34,6 @@ struct gf_borrow {
     struct gf_worker *owners[GF_BORROW_CORES_MAX];
 };
 
-void gf_borrow_init(struct gf_worker *worker);
-
 /* gf_borrow_take - core `id`, if it is at hand or sleeps; otherwise NULL. Only during a dispatch.
  *
  * gf_borrow_give_back - all cores that are taken: when the dispatch ends, and before a command that

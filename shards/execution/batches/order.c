@@ -97,10 +97,9 @@ bool gf_order_has_events(const struct gf_conn *conn)
     uint64_t order = conn->worker->settings.pipeline_order;
     bool is_pipelined = conn->order.is_followed || (conn->attention & GF_ATTENTION_CHAIN);
 
-    if (order == GF_PIPELINE_KEYS ||
-        (order == GF_PIPELINE_PUSHES && (!is_pipelined || conn->tracking)))
-        return false;
-    return gf_order_events_are_heard(conn->worker);
+    return (order == GF_PIPELINE_STRICT ||
+            (order == GF_PIPELINE_PUSHES && is_pipelined && !conn->tracking)) &&
+           gf_order_events_are_heard(conn->worker);
 }
 
 /* The command may write, and its events must leave from the connection's core. */
@@ -222,11 +221,10 @@ enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahea
                                                                          : defer(conn, ahead, data);
 }
 
-/* Later commands may have to wait for this one. */
-static void note(struct gf_conn_order *order, const struct gf_command *command, uint64_t key_hash)
+void gf_order_note(struct gf_conn_order *order, const struct gf_command *command, uint64_t hash)
 {
     order->command = !order->is_awaited || order->command == command ? command : NULL;
-    order->key_hash = !order->is_awaited || order->key_hash == key_hash ? key_hash : 0;
+    order->key_hash = !order->is_awaited || order->key_hash == hash ? hash : 0;
     order->is_awaited = true;
 }
 
@@ -253,7 +251,7 @@ static void marker_add(struct gf_conn *conn)
     request->errand = gf_alloc(GF_MEMORY_OTHER, sizeof(*request->errand));
     *request->errand = (struct gf_errand){marker_run, marker_done, .pipelined = true};
     gf_request_line_up(request);
-    note(&conn->order, NULL, 0);
+    gf_order_note(&conn->order, NULL, 0);
     conn->order.is_loose = true;
     gf_request_run_here(conn->worker, request);
 }
@@ -285,11 +283,6 @@ void gf_order_look_back(struct gf_conn *conn, const struct gf_ahead *ahead, bool
     conn->order.position = 0;
 }
 
-void gf_order_note(struct gf_conn *conn, const struct gf_command *exec)
-{
-    note(&conn->order, exec, 0);
-}
-
 static __attribute__((noinline)) bool may_follow(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
     if (chains_for_events(conn, ahead->command))
@@ -309,7 +302,7 @@ bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead)
     if (GF_UNLIKELY(is_handing || gf_order_is_strict(conn)) && !may_follow(conn, ahead))
         return false;
     if (!(ahead->command->flags & GF_READ) || conn->worker->layout.splits_keys)
-        note(order, ahead->command, ahead->key_hash);
+        gf_order_note(order, ahead->command, ahead->key_hash);
     return true;
 }
 
@@ -331,7 +324,8 @@ void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead)
     if (!gf_batching_is_filling(conn->worker) && is_awaited(conn, command)) {
         bool is_script = command && (command->traits & GF_RUNS_SCRIPT);
 
-        note(&conn->order, command, is_script ? script_hash(conn, ahead) : ahead->key_hash);
+        gf_order_note(&conn->order, command,
+                      is_script ? script_hash(conn, ahead) : ahead->key_hash);
         conn->order.is_loose = true;
         conn->order.is_away |=
             !stays_on_node(conn->worker, ahead) ||

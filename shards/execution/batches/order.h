@@ -64,9 +64,9 @@ void gf_order_look_back(struct gf_conn *conn, const struct gf_ahead *ahead, bool
 void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead);
 
 /* gf_order_join - whether a write, or with `strict` any command, may become a row; if so, it is
- * noted. gf_order_note - an EXEC has. */
+ * noted. gf_order_note - later commands may have to wait for this one. */
 bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead);
-void gf_order_note(struct gf_conn *conn, const struct gf_command *exec);
+void gf_order_note(struct gf_conn_order *order, const struct gf_command *command, uint64_t hash);
 
 /* gf_order_chains - the connection's next command on keys is to be a job. */
 bool gf_order_chains(struct gf_conn *conn, const struct gf_command *command);
