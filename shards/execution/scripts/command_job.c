@@ -122,7 +122,8 @@ void gf_scripts_start_command(struct gf_request *request, struct gf_plan *plan)
         gf_job_create(request, plan->keys_count + (is_plain ? 0 : transaction->commands_count));
     const uint64_t *hashes = gf_plan_hashes(plan);
 
-    GF_VERIFY(worker->durable.open || !gf_loading_is_on(worker)); /* it could log nothing */
+    /* A core that still reads its log could not log their changes. */
+    GF_VERIFY(plan->keys_count == 0 || worker->durable.open || !gf_loading_is_on(worker));
     for (uint32_t i = 0; i < plan->keys_count; i++)
         job->keys[i] = (struct gf_hold_key){.hash = hashes[i], .partition = plan->partitions[i]};
     job->keys_count = plan->keys_count;
