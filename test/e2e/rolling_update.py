@@ -222,7 +222,7 @@ class Update(Case):
         self.shared = shared()
 
     def other_keys(self, leader):
-        return stored.contents(leader, without=("multi:", "script:", "{tagged}:", "split:"))
+        return stored.contents(leader, without=("multi:", "script:", "{tagged}:", "split:", "pipeline:"))
 
     def work(self):
         """The writers get on, and the leader rewrites its log meanwhile."""
