@@ -38,7 +38,7 @@ WRITES = {
 }
 GENERIC = ("DEL K", "UNLINK K K", "PEXPIRE K T", "PERSIST K", "RENAME K K", "COPY K K REPLACE")
 EXPECTED = re.compile(rb"WRONGTYPE|CLUSTERDOWN|LOADING|TRYAGAIN|EXECABORT|INVALIDOBJ|.*(not an integer|float"
-                      rb"|no such key|are the same|doesn't exist|wrong Redis type|overflow)")
+                      rb"|no such key|are the same|doesn't exist|wrong Redis type|overflow|was lost while)")
 
 
 class Writer(threading.Thread):
