@@ -355,6 +355,7 @@ gf_library(shards
   execution/pubsub/publish.c
   execution/pubsub/publish_deliver.c
   execution/pubsub/publish_held.c
+  execution/pubsub/publish_order.c
   execution/pubsub/pubsub.c
   execution/pubsub/pubsub_command.c
   execution/pubsub/push.c
@@ -592,6 +593,7 @@ gf_library(shards
   base/placement/shared_list.c
 
   base/partitions/events.c
+  base/partitions/moment.c
   base/partitions/hidden.c
   base/partitions/idle_mark.c
   base/partitions/key_table.c

@@ -97,6 +97,7 @@ struct gf_server {
     uint16_t core_ports_first;    /* port of core 0; 0 = cores have no ports          */
     _Atomic uint64_t next_client; /* last client id given out                         */
     _Atomic uint64_t next_slow[GF_SLOWLOG_KINDS]; /* id of each log's next entry */
+    _Atomic uint64_t last_step;                   /* see partitions/moment.h */
     _Atomic uint64_t next_denial;       /* id of the next entry of ACL LOG                  */
     _Atomic uint64_t next_joint;        /* in a cluster: see log/open_joints.h              */
     _Atomic uint64_t next_setting;      /* last version of a setting given out              */

@@ -92,6 +92,7 @@ static const struct gf_request_hooks request_hooks = {
     .row_home = gf_batching_row_home,
     .monitor = gf_monitor_feed,
     .publish = gf_publish_dispatch,
+    .has_heard_all = gf_publish_has_heard_all,
     .subscriptions_count = gf_pubsub_total,
     .script = gf_scripts_dispatch,
     .start_command = gf_scripts_start_command,
@@ -257,15 +258,18 @@ static void key_gone(const struct gf_keyspace_context *context, const struct gf_
 {
     struct gf_worker *worker = gf_worker_of(gf_core_here());
     uint32_t db = database_of(worker, context, keyspace);
+    struct gf_moment outer;
 
     if (db >= worker->settings.databases)
         return;
+    outer = gf_moment_keep(worker, (struct gf_moment){0}); /* a late command may be making room */
     if (GF_UNLIKELY(worker->destinations != NULL) && db == 0)
         gf_departure_note(worker, object, class);
     if (GF_UNLIKELY(worker->record.on) && class == GF_EVENT_EVICTED)
         gf_record_evicted(worker, db, gf_object_key(object));
     gf_events_gone(&worker->events, db, gf_object_key(object), class,
                    class == GF_EVENT_EXPIRED ? "expired" : "evicted");
+    (void)gf_moment_keep(worker, outer);
 }
 
 /* Fields of a hash go without a command, and it with the last of them. */

@@ -88,6 +88,11 @@ def noisy(name, count):
     return requests, names
 
 
+def heard_until_ping(subscriber):
+    subscriber.send_raw(encode(("PING",)))
+    return [it[-1].decode() for it in iter(lambda: plain(subscriber.read()), [b"pong", b""])]
+
+
 class Events(unittest.TestCase):
     def check(self, node, name):
         with contextlib.ExitStack() as stack:
@@ -106,6 +111,81 @@ class Events(unittest.TestCase):
             with self.subTest(durability), start_server("--notify-keyspace-events", "EA", "--gather-load", gathers,
                                                         "--durability", durability, *SMALL, cores=3) as node:
                 self.check(node, durability)
+
+    def test_with_one_leader(self):
+        with Cluster(cores=2, election_ms=3000) as cluster:
+            cluster.wait_ready()
+            leader = cluster.wait_leader()
+            self.assertEqual(leader.call("CONFIG", "SET", "notify-keyspace-events", "EA"), OK)
+            self.check(leader, "leader")
+
+    def start(self, events="EA", cores=4):
+        node = self.enterContext(start_server("--notify-keyspace-events", events, "--gather-load", "no",
+                                              "--busy-reply-threshold", "600000", cores=cores))
+        subscriber = self.enterContext(node.client(60))
+        subscriber.call("PSUBSCRIBE", "*")
+        return node, subscriber
+
+    def test_reads_blocking_commands_and_caching_clients(self):
+        node, subscriber = self.start("Elm$")
+        for setup in ("PING",), ("CLIENT", "TRACKING", "ON", "OPTIN"):
+            requests, names = [], []
+            for i in range(200):
+                a, b, c, d, e = (f"{setup[0]}:{i}:{k}" for k in "abcde")
+                requests += [("GET", a), ("RPUSH", b, 1, 2), ("MGET", c, d, e), ("BLPOP", b, 0), ("SET", a, 1)]
+                names += [a, b, c, d, e, b, a]
+            with node.client(60) as client:
+                client.call(*setup)
+                client.pipeline(requests)
+            self.assertEqual(heard_until_ping(subscriber), names)
+
+    def test_a_ping_follows_the_events_of_answered_writes(self):
+        node, subscriber = self.start()
+        clients = [self.enterContext(node.client(60)) for _ in range(4)]
+        for turn in range(300):
+            names = [f"{turn}:{i}" for i in range(4)]
+            for client, name in zip(clients, names, strict=True):
+                client.call("SET", name, 1)
+            self.assertEqual(heard_until_ping(subscriber), names)
+
+    def test_a_new_subscriber_hears_no_earlier_write(self):
+        node, _ = self.start()
+        for turn in range(100):
+            with node.client(60) as client:
+                client.pipeline([*(("SET", f"{turn}:{i}", 1) for i in range(8)), ("PSUBSCRIBE", "*")])
+                self.assertEqual(heard_until_ping(client), [])
+
+    def start_long_script(self, node, key):
+        """It has its key when this returns, and writes it in the end."""
+        client = self.enterContext(node.client(120))
+        client.send_raw(encode(("EVAL", "redis.call('publish', 'begun', '') for i = 1, 3e7 do end "
+                                "return redis.call('append', KEYS[1], 1)", 1, key)))
+        return client
+
+    def test_a_write_that_waits_keeps_its_turn(self):
+        for cores in 1, 4:
+            with self.subTest(cores):
+                self.check_write_that_waits(*self.start("E$", cores))
+
+    def check_write_that_waits(self, node, subscriber):
+        self.start_long_script(node, "held")
+        subscriber.read()
+        with node.client(60) as client:
+            client.pipeline([("SET", "a", 1), ("SET", "held", 1), ("MSET", "b", 1, "c", 1), ("PUBLISH", "news", "d")])
+        events = [plain(subscriber.read())[-2:] for _ in range(6)]
+        self.assertEqual([(channel.split(b":")[-1], key) for channel, key in events if key != b"a"], [
+            (b"append", b"held"), (b"set", b"held"), (b"set", b"b"), (b"set", b"c"), (b"news", b"d")])
+
+    def test_many_events_behind_a_write_that_waits_lose_no_subscriber(self):
+        node, subscriber = self.start("E$")
+        self.start_long_script(node, "held")
+        subscriber.read()
+        self.enterContext(node.client(60)).send_raw(encode(("SET", "held", 1)))
+        names = [f"{i}:" + "x" * 10_000 for i in range(2_000)]
+        with node.client(60) as client:
+            client.pipeline([("SET", name, 1) for name in names])
+        heard = (plain(subscriber.read())[-1].decode() for _ in range(len(names) + 2))
+        self.assertEqual([name for name in heard if name != "held"], names)
 
 
 class OverNodes(unittest.TestCase):

@@ -148,7 +148,7 @@ static void notifies_settle(struct sim_kind *kind, struct gf_settings *settings)
 {
     kind->listens = true;
     kind->evicts = kind->evicts_all = kind->monitors = false;
-    settings->pipeline_order = GF_PIPELINE_STRICT;
+    kind->slices = true;
     strcpy(settings->notify_keyspace_events, "E$");
 }
 

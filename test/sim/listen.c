@@ -10,6 +10,7 @@
 #include "core/error.h"
 
 #define MESSAGE_WORDS 4 /* "pmessage", pattern, channel, message */
+#define TICKETS "p-tickets"
 
 void sim_publishers_init(struct sim_publishers *publishers, struct sim_world *world)
 {
@@ -21,8 +22,12 @@ void sim_publishers_deinit(struct sim_publishers *publishers)
 {
     struct gf_link *link;
 
-    while ((link = gf_list_pop_front(&publishers->list)))
-        gf_free(GF_MEMORY_OTHER, gf_container(link, struct sim_publisher, link));
+    while ((link = gf_list_pop_front(&publishers->list))) {
+        struct sim_publisher *publisher = gf_container(link, struct sim_publisher, link);
+
+        gf_buf_deinit(&publisher->tickets);
+        gf_free(GF_MEMORY_OTHER, publisher);
+    }
 }
 
 struct sim_publisher *sim_publisher_add(struct sim_publishers *publishers)
@@ -32,67 +37,6 @@ struct sim_publisher *sim_publisher_add(struct sim_publishers *publishers)
     publisher->id = publishers->count++;
     gf_list_push_back(&publishers->list, &publisher->link);
     return publisher;
-}
-
-/* One PUBLISH in flight. */
-struct publish {
-    struct sim_request request;
-    struct sim_publishers *publishers;
-    struct sim_publisher *publisher;
-    bool is_write;
-};
-
-static void publish_answered(struct sim_request *request, const struct sim_reply *reply)
-{
-    struct publish *publish = gf_container(request, struct publish, request);
-    struct sim_publishers *publishers = publish->publishers;
-
-    if (reply) {
-        if (reply->kind == SIM_REPLY_ERROR)
-            sim_fail(publishers->world, "a publisher is refused: %.*s", (int)reply->text.size,
-                     reply->text.data);
-        if (!publish->is_write && (reply->kind != SIM_REPLY_INTEGER || reply->integer < 0 ||
-                                   reply->integer > publishers->listeners))
-            sim_fail(publishers->world, "PUBLISH: %lld receivers, but %u ever asked",
-                     (long long)reply->integer, publishers->listeners);
-        publish->publisher->answered++;
-    }
-    gf_free(GF_MEMORY_OTHER, publish);
-}
-
-void sim_publisher_play(struct sim_publishers *publishers, struct sim_publisher *publisher,
-                        struct sim_client *client)
-{
-    struct publish *publish = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*publish));
-    struct sim_command command = {0};
-
-    publish->publishers = publishers;
-    publish->publisher = publisher;
-    publish->request.answered = publish_answered;
-    publish->is_write = publishers->world->kind.notifies && !sim_one_in(publishers->world, 4);
-    publisher->queued++;
-    if (publish->is_write) {
-        sim_command_print(&command, "SET");
-        sim_command_print(&command, "p:%u:%u", publisher->id, publisher->queued);
-        sim_command_print(&command, "1");
-    } else {
-        sim_command_print(&command, "PUBLISH");
-        sim_command_print(&command, "p:%u", publisher->id);
-        sim_command_print(&command, "%u", publisher->queued);
-    }
-    sim_client_send(client, &command, &publish->request);
-    sim_command_deinit(&command);
-}
-
-/* ---- Listening ---- */
-
-void sim_listener_ask(struct sim_listener *listener, struct sim_publishers *publishers,
-                      struct sim_command *command)
-{
-    *listener = (struct sim_listener){.publishers = publishers};
-    publishers->listeners++;
-    sim_command_print(command, "PSUBSCRIBE");
-    sim_command_print(command, publishers->world->kind.notifies ? "*" : "p:*");
 }
 
 static void counts_append(struct gf_buf *counts, uint32_t count)
@@ -107,6 +51,124 @@ static uint32_t *counts_at(const struct gf_buf *counts, uint32_t id)
     if (id >= counts->size / sizeof(uint32_t))
         return NULL;
     return (uint32_t *)(void *)counts->data + id;
+}
+
+/* One request in flight. */
+struct publish {
+    struct sim_request request;
+    struct sim_publishers *publishers;
+    struct sim_publisher *publisher;
+    uint32_t last;     /* the number of its publisher's last message so far */
+    bool is_final;     /* of a transaction, or it stands alone */
+    bool is_publish;   /* its reply counts the receivers ... */
+    bool draws_ticket; /* ... or begins with the ticket */
+};
+
+static void publish_answered(struct sim_request *request, const struct sim_reply *reply)
+{
+    struct publish *publish = gf_container(request, struct publish, request);
+    struct sim_publishers *publishers = publish->publishers;
+
+    if (reply) {
+        if (reply->kind == SIM_REPLY_ERROR)
+            sim_fail(publishers->world, "a publisher is refused: %.*s", (int)reply->text.size,
+                     reply->text.data);
+        if (publish->is_publish && (reply->kind != SIM_REPLY_INTEGER || reply->integer < 0 ||
+                                    reply->integer > publishers->listeners))
+            sim_fail(publishers->world, "PUBLISH: %lld receivers, but %u ever asked",
+                     (long long)reply->integer, publishers->listeners);
+        if (publish->is_final)
+            publish->publisher->answered = publish->last;
+        while (publish->draws_ticket && !counts_at(&publish->publisher->tickets, publish->last))
+            counts_append(&publish->publisher->tickets, 0);
+        if (publish->draws_ticket)
+            *counts_at(&publish->publisher->tickets, publish->last) =
+                (uint32_t)reply->elements[0].integer;
+    }
+    gf_free(GF_MEMORY_OTHER, publish);
+}
+
+/* In `words`, KEY stands for the key of the next message; CHANNEL and NUMBER for it as a PUBLISH. */
+static void words_send(struct publish terms, struct sim_client *client, const char *const *words)
+{
+    struct publish *publish = gf_alloc(GF_MEMORY_OTHER, sizeof(*publish));
+    struct sim_publisher *publisher = terms.publisher;
+    struct sim_command command = {0};
+
+    for (const char *const *word = words; *word; word++) {
+        if (strcmp(*word, "KEY") == 0)
+            sim_command_print(&command, "p:%u:%u", publisher->id, ++publisher->queued);
+        else if (strcmp(*word, "CHANNEL") == 0)
+            sim_command_print(&command, "p:%u", publisher->id);
+        else if (strcmp(*word, "NUMBER") == 0)
+            sim_command_print(&command, "%u", ++publisher->queued);
+        else
+            sim_command_print(&command, "%s", *word);
+    }
+    *publish = terms;
+    publish->last = publisher->queued;
+    publish->request.answered = publish_answered;
+    sim_client_send(client, &command, &publish->request);
+    sim_command_deinit(&command);
+}
+
+#define SEND(terms, ...) words_send(terms, client, (const char *const[]){__VA_ARGS__, NULL})
+
+/* BITCOUNT runs in slices, so the others wait behind it. */
+static void ticket_draw(struct publish quiet, struct sim_client *client)
+{
+    struct sim_world *world = quiet.publishers->world;
+    struct publish drawing = quiet;
+
+    drawing.is_final = drawing.draws_ticket = true;
+    if (sim_one_in(world, 2))
+        SEND(quiet, "BITCOUNT", TICKETS);
+    if (sim_one_in(world, 3)) {
+        SEND(drawing, "EVAL",
+             "redis.call('set',KEYS[2],1) redis.call('publish',ARGV[1],ARGV[2]) "
+             "return {redis.call('incr',KEYS[1])}",
+             "2", TICKETS, "KEY", "CHANNEL", "NUMBER");
+    } else if (sim_one_in(world, 6)) {
+        SEND(drawing, "EVAL",
+             "local n=redis.call('incr',ARGV[1]) redis.call('set',ARGV[2],1) return {n}", "0",
+             TICKETS, "KEY");
+    } else {
+        SEND(quiet, "MULTI");
+        SEND(quiet, "INCR", TICKETS);
+        SEND(quiet, "SET", "KEY", "1");
+        SEND(drawing, "EXEC");
+    }
+}
+
+void sim_publisher_play(struct sim_publishers *publishers, struct sim_publisher *publisher,
+                        struct sim_client *client, bool shares_keys)
+{
+    struct publish terms = {.publishers = publishers, .publisher = publisher};
+    uint64_t lot = publishers->world->kind.notifies ? sim_below(publishers->world, 8) : 0;
+
+    if (lot >= 5 && shares_keys) {
+        ticket_draw(terms, client);
+        return;
+    }
+    terms.is_final = true;
+    terms.is_publish = lot == 0;
+    if (lot == 0)
+        SEND(terms, "PUBLISH", "CHANNEL", "NUMBER");
+    else if (lot == 1)
+        SEND(terms, "MSET", "KEY", "1", "KEY", "1", "KEY", "1");
+    else
+        SEND(terms, "SET", "KEY", "1");
+}
+
+/* ---- Listening ---- */
+
+void sim_listener_ask(struct sim_listener *listener, struct sim_publishers *publishers,
+                      struct sim_command *command)
+{
+    *listener = (struct sim_listener){.publishers = publishers};
+    publishers->listeners++;
+    sim_command_print(command, "PSUBSCRIBE");
+    sim_command_print(command, publishers->world->kind.notifies ? "*" : "p:*");
 }
 
 void sim_listener_begin(struct sim_listener *listener)
@@ -124,6 +186,15 @@ static uint32_t queued_before(const struct sim_listener *listener, uint32_t id)
     const uint32_t *queued = counts_at(&listener->queued, id);
 
     return queued ? *queued : 0;
+}
+
+static const struct sim_publisher *publisher_at(const struct sim_listener *listener, uint32_t id)
+{
+    struct gf_link *link = gf_list_peek_front(&listener->publishers->list);
+
+    while (id-- > 0)
+        link = link->next;
+    return gf_container(link, struct sim_publisher, link);
 }
 
 /* false: it is the event of another client's key. */
@@ -167,7 +238,26 @@ bool sim_listener_take(struct sim_listener *listener, const struct sim_reply *re
                  "a subscriber heard message %u of publisher %u behind %u (%u were before it)",
                  number, id, *heard, queued_before(listener, id));
     *heard = number;
+    counts_append(&listener->events, id);
+    counts_append(&listener->events, number);
     return true;
+}
+
+static void tickets_check(const struct sim_listener *listener)
+{
+    const uint32_t *event;
+    uint32_t last = 0;
+
+    for (uint32_t i = 0; (event = counts_at(&listener->events, i)); i += 2) {
+        const uint32_t *ticket = counts_at(&publisher_at(listener, event[0])->tickets, event[1]);
+
+        if (!ticket || *ticket == 0)
+            continue;
+        if (*ticket < last)
+            sim_fail(listener->publishers->world, "a subscriber heard ticket %u behind %u", *ticket,
+                     last);
+        last = *ticket;
+    }
 }
 
 void sim_listener_end(struct sim_listener *listener, bool quiet)
@@ -188,6 +278,8 @@ void sim_listener_end(struct sim_listener *listener, bool quiet)
                      "a subscriber heard up to message %u of publisher %u, of %u answered", last,
                      publisher->id, publisher->answered);
     }
+    tickets_check(listener);
+    gf_buf_deinit(&listener->events);
     gf_buf_deinit(&listener->queued);
     gf_buf_deinit(&listener->heard);
     *listener = (struct sim_listener){0};

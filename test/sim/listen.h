@@ -7,6 +7,8 @@
  * And no PUBLISH may be answered with fewer receivers than heard it, or more than there can be.
  *
  * With `--kind notifies`, most messages are the keyspace events of keys that the publisher sets.
+ * Some of its transactions and scripts also draw a *ticket* from one counter, at which rows queue.
+ * A listener must hear those of all publishers in the order of their tickets.
  */
 #pragma once
 
@@ -21,9 +23,10 @@
 /* One connection that publishes; kept to the end of the run. */
 struct sim_publisher {
     struct gf_link link;
-    uint32_t id;       /* 0, 1, 2, ...: names its channel       */
-    uint32_t queued;   /* messages so far                       */
-    uint32_t answered; /* and not because the connection ended  */
+    uint32_t id;           /* 0, 1, 2, ...: names its channel       */
+    uint32_t queued;       /* messages so far                       */
+    uint32_t answered;     /* and not because the connection ended  */
+    struct gf_buf tickets; /* uint32_t of each message; 0: none is known */
 };
 
 struct sim_publishers {
@@ -39,6 +42,7 @@ struct sim_listener {
     bool begun;                        /* PSUBSCRIBE was answered                         */
     struct gf_buf queued; /* uint32_t of each publisher when PSUBSCRIBE was answered      */
     struct gf_buf heard;  /* uint32_t of each publisher: its last message; 0 = none so far */
+    struct gf_buf events; /* uint32_t publisher and number of each message */
 };
 
 void sim_publishers_init(struct sim_publishers *publishers, struct sim_world *world);
@@ -48,7 +52,7 @@ void sim_publishers_deinit(struct sim_publishers *publishers);
  * message. */
 struct sim_publisher *sim_publisher_add(struct sim_publishers *publishers);
 void sim_publisher_play(struct sim_publishers *publishers, struct sim_publisher *publisher,
-                        struct sim_client *client);
+                        struct sim_client *client, bool shares_keys);
 
 /* sim_listener_ask - PSUBSCRIBE is sent; sim_listener_begin - it has been answered. */
 void sim_listener_ask(struct sim_listener *listener, struct sim_publishers *publishers,

@@ -8,6 +8,7 @@
 #include "core/assert.h"
 #include "raft/gather.h"
 #include "shards/cluster/routing/quiescence.h"
+#include "shards/execution/pubsub/pubsub.h"
 #include "shards/execution/scripts/batch.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/storage/memory/background.h"
@@ -267,7 +268,7 @@ static void player_play(struct sim_player *player)
              sim_one_in(world, world->kind.rewrites ? 10 * SAVES_ONE_IN : SAVES_ONE_IN))
         sim_save(&player->client);
     else if (player->publisher && !player->client.track && sim_one_in(world, 4))
-        sim_publisher_play(&workload->publishers, player->publisher, &player->client);
+        sim_publisher_play(&workload->publishers, player->publisher, &player->client, shared);
     else if (player->manner == SIM_OPERATOR && world->kind.operates &&
              player_ask_for_another(player))
         return;
@@ -465,6 +466,18 @@ static bool workload_scripts_poll(const struct sim_workload *workload)
     return server->holds.waiters || atomic_load(&server->holds.token_wanted) > 0;
 }
 
+/* A watermark that never rises shows as a run that does not end. */
+static bool workload_messages_poll(const struct sim_workload *workload)
+{
+    const struct gf_server *server = &workload->node->server;
+
+    for (uint16_t core = 0; core < server->cores_count; core++) {
+        if (!gf_timer_is_idle(&server->workers[core].pubsub->deliveries.order.pause))
+            return true;
+    }
+    return false;
+}
+
 /* CLIENT PAUSE looks again and again whether earlier writes have ended, also once it is over. */
 static bool workload_pause_polls(const struct sim_workload *workload)
 {
@@ -486,7 +499,7 @@ static void workload_quiet(struct sim_world *world)
     if (sim_fill_was_full(world, world->now_ns))
         return; /* answers wait until the disk has what they speak of */
     if (workload_log_rests(workload) || workload_scripts_poll(workload) ||
-        workload_pause_polls(workload))
+        workload_pause_polls(workload) || workload_messages_poll(workload))
         return;
     if (sim_node_is_paused(workload->node)) {
         if (workload->shared.pauses_asked == 0 &&

@@ -33,9 +33,8 @@ enum gf_attention {
     GF_ATTENTION_BACKLOG = 1u << 22,   /* worker: an index may hold back its writers */
     GF_ATTENTION_HINTS = 1u << 23,     /* worker: some destination's hints are at their limit */
     GF_ATTENTION_USAGE = 1u << 24,     /* worker: it counts what keys or slots cost (usage.h) */
-    GF_ATTENTION_CHAIN = 1u << 25,  /* conn: its writes run as jobs, and share commits (order.h) */
-    GF_ATTENTION_SOURCE = 1u << 27, /* worker: REPLICAOF is on; conn: it writes for the source */
-    GF_ATTENTION_IMPORT = 1u << 28, /* worker: import-mode is on */
+    GF_ATTENTION_SOURCE = 1u << 27,    /* worker: REPLICAOF is on; conn: it writes for the source */
+    GF_ATTENTION_IMPORT = 1u << 28,    /* worker: import-mode is on */
 };
 
 /* gf_admit_may_skip - a client's request calls for no check.

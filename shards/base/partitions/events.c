@@ -76,6 +76,7 @@ void gf_events_init(struct gf_event_bus *bus)
 {
     *bus = (struct gf_event_bus){.store.events.emit = events_emit, .hidden_first = UINT32_MAX};
     gf_list_init(&bus->sinks);
+    gf_list_init(&bus->moments.late);
 }
 
 void gf_events_answer_stores(struct gf_event_bus *bus)

@@ -18,6 +18,7 @@
 
 #include "core/list.h"
 #include "modules/store.h"
+#include "shards/base/partitions/moment.h"
 
 struct gf_partition;
 
@@ -66,6 +67,7 @@ struct gf_event_bus {
     uint64_t client;       /* of the command that runs now; 0: of nobody                   */
     uint32_t stamps;       /* the classes that gf_events_stamp adds to events.wanted       */
     uint32_t hidden_first; /* the first hidden database */
+    struct gf_moments moments;
 };
 
 void gf_events_init(struct gf_event_bus *bus);

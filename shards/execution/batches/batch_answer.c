@@ -342,6 +342,7 @@ static void set_destroy(struct gf_worker *worker, struct gf_batch_set *set)
     }
     gf_batch_verdict_free(atomic_load(&set->turned_back));
     gf_list_remove(&set->posted_link);
+    gf_buf_deinit(&set->sharers);
     gf_buf_deinit(&set->spans);
     gf_buf_deinit(&set->slots);
     gf_free(GF_MEMORY_OTHER, set);

@@ -73,10 +73,12 @@ static bool owners_find(struct owners *owners, const struct gf_worker *worker,
 {
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
         const struct gf_queued *queued = &transaction->commands[i];
+        const struct gf_batch_command command = command_of(queued);
         const struct gf_command *row = queued->command;
         bool has_one = gf_command_has_one_key(row);
 
-        if (has_one && !owners_add(owners, worker, queued->partition))
+        if (has_one ? !owners_add(owners, worker, queued->partition)
+                    : !gf_batch_split_fits(worker, &command))
             return false;
         for (uint32_t word = (uint32_t)row->key_first; !has_one && word < queued->words_count;
              word += (uint32_t)row->key_step) {

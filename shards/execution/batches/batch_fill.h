@@ -54,8 +54,10 @@ void gf_batch_note_write(struct gf_conn *conn, const struct gf_command *command,
 void gf_batch_span_grow(struct gf_conn *conn, uint32_t keys_count);
 
 /* gf_batch_is_split - it treats each key on its own, as MGET does.
- * gf_batch_split_put - such a command joins. Its cores have room. */
+ * gf_batch_split_fits - such a command cannot have too many parts.
+ * gf_batch_split_put - it joins. Its cores have room. */
 bool gf_batch_is_split(const struct gf_batch_command *command);
+bool gf_batch_split_fits(const struct gf_worker *worker, const struct gf_batch_command *command);
 void gf_batch_split_put(struct gf_conn *conn, const struct gf_batch_command *command,
                         uint8_t marks);
 
@@ -104,6 +106,7 @@ gf_batched_begin(struct gf_core_batch *batch, const struct gf_caller *caller,
                                       .offset = (uint32_t)batch->commands.size};
     batched->command = command->row;
     batched->caller = *caller;
+    batched->step = ++gf_batch_set_of(batch)->steps_count;
     return batched;
 }
 

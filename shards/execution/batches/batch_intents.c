@@ -61,6 +61,8 @@ static const struct gf_buf *senders_find(const struct gf_worker *worker,
 {
     struct gf_buf senders = {0};
 
+    if (set->sharers.size > 0)
+        gf_buf_add(&senders, (struct gf_bytes){set->sharers.data, set->sharers.size});
     for (uint16_t core = 0; core < worker->core->count; core++) {
         if (set->batches[core])
             batch_judge(worker, set->batches[core], &senders);
@@ -86,7 +88,9 @@ const struct gf_buf *gf_batch_verdict(const struct gf_worker *worker, struct gf_
     const struct gf_buf *found;
 
     if (!decided) {
-        found = gf_intents_exist(&worker->server->intents) ? senders_find(worker, set) : &nobody;
+        found = set->sharers.size > 0 || gf_intents_exist(&worker->server->intents)
+                    ? senders_find(worker, set)
+                    : &nobody;
         if (atomic_compare_exchange_strong(&set->turned_back, &decided, found))
             decided = found;
         else

@@ -8,6 +8,7 @@
 
 #define TXN_SENDER (UINT64_C(1) << 63) /* no client has such an id ... */
 #define NO_SENDER (TXN_SENDER - 1)     /* ... nor this one */
+#define BEHIND_ROWS (1u << 31)         /* no row has such a step */
 
 /* ---- at home --------------------------------------------------------------------------------- */
 
@@ -19,6 +20,7 @@ static void rider_add(struct gf_batching *batching, uint16_t core, struct gf_rid
 
     gf_batch_set_open(batching);
     batch = gf_batch_of(batching, core);
+    rider.step = BEHIND_ROWS + ++batching->set->steps_count;
     rider.keys_first = (uint32_t)(batch->rider_hashes.size / sizeof(*hashes));
     gf_buf_add(&batch->riders, (struct gf_bytes){(const char *)&rider, sizeof(rider)});
     if (rider.keys_count > 0)
@@ -46,6 +48,8 @@ void gf_batching_add_request(struct gf_request *request)
         (struct gf_batch_span){.place = request, .conn = conn, .keys_count = 1, .is_rider = true};
     gf_batching_close(conn);
     conn->order.rider_serial = batching->serial;
+    if (conn->requests_count == 1)
+        conn->order.first_serial = batching->serial;
     conn->batched_count++;
     if (request->owner == worker->core->id)
         return;
@@ -124,7 +128,7 @@ void gf_batch_riders_home(struct gf_worker *worker, const struct gf_core_batch *
 
 /* ---- on the owner ---------------------------------------------------------------------------- */
 
-/* Returns whether it goes home with its batch. It must not overtake the messages that it causes,
+/* Returns whether it goes home with its batch. It must not overtake its events for other nodes,
  * nor an invalidation that has left before. */
 static bool request_arrive(struct gf_worker *worker, struct gf_request *request)
 {
@@ -176,6 +180,7 @@ void gf_batch_riders_run(struct gf_worker *worker, struct gf_core_batch *batch,
 
         if (!turned_back && (rider - riders) % GF_CONN_AHEAD == 0) /* else its home may have it */
             riders_prefetch(worker, rider, end);
+        worker->events.moments.step = rider->step;
         if (rider->sender & TXN_SENDER)
             rider->is_back =
                 participant_arrive(worker, (struct gf_participant *)rider->message, is_turned_back);

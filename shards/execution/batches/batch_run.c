@@ -82,7 +82,7 @@ static void result_await_log(struct runner *runner, uint64_t position)
         runner->position = position;
 }
 
-/* Nor may it overtake the keyspace events of its command on their way to the home core. */
+/* Nor may it overtake the keyspace events of its command, in a spread cluster. */
 static void result_await_events(struct runner *runner)
 {
     runner->events_count = runner->worker->audience.events_count;
@@ -170,6 +170,7 @@ static struct gf_request *row_leave(struct runner *runner, const struct gf_batch
     struct gf_request *request = request_make(runner, batched);
 
     request->row = (struct gf_row){
+        .late.moment = {gf_multicast_position(runner->worker->core), batched->step},
         .others_count = keys ? batched->others_count : 0,
         .is_placed = true,
         .is_part = keys != NULL,
@@ -343,6 +344,7 @@ static inline __attribute__((always_inline)) void command_run(struct runner *run
     if (GF_UNLIKELY(runner->exec != NULL) && leave_with_exec(runner, batched, keys))
         return;
     waiters_serve_before(runner, batched);
+    worker->events.moments.step = batched->step;
     if (GF_UNLIKELY(!gf_locks_idle(&worker->locks) || runner->turned_back) &&
         leave_if_hindered(runner, batched, keys))
         return;
@@ -523,9 +525,11 @@ void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
     struct gf_worker *worker = gf_worker_of(core);
 
     gf_timing_begin(worker, &(struct gf_timing_span){0});
+    worker->events.moments.step = 1;
     if (batch->count > 0)
         rows_run(worker, batch);
     if (batch->riders_count > 0)
         gf_batch_riders_run(worker, batch, gf_batch_verdict(worker, gf_batch_set_of(batch)));
+    worker->events.moments.step = 0;
     gf_timing_batch(worker);
 }

@@ -38,6 +38,7 @@ struct gf_batched {
     const struct gf_command *command;
     uint64_t key_hash; /* of its first key */
     struct gf_caller caller;
+    uint32_t step; /* of its moment (partitions/moment.h) */
     uint16_t keys_count;
     uint16_t words_count;
     uint8_t marks;         /* enum gf_batched_mark */
@@ -63,6 +64,7 @@ struct gf_rider {
     uint64_t sender;     /* its client or transaction: all of one are turned back, or none */
     uint32_t keys_first; /* in gf_core_batch.rider_hashes; of those that must meet no intent */
     uint32_t keys_count;
+    uint32_t step;  /* as in a row */
     bool wants_all; /* ... or all keys */
     bool is_back;   /* set by the owner: it has ended, and comes home with the batch */
 };
@@ -117,12 +119,14 @@ struct gf_batch_span {
 struct gf_batch_set {
     struct gf_multicast multicast;
     struct gf_link posted_link;
-    struct gf_link link;  /* while some of its batches have just returned */
-    struct gf_buf spans;  /* struct gf_batch_span */
-    struct gf_buf slots;  /* union gf_batch_slot */
-    uint32_t away_count;  /* batches that are not back, or are early; and queued rows */
-    uint32_t keys_count;  /* of closed spans */
-    size_t requests_size; /* bytes that the clients have sent */
+    struct gf_link link;   /* while some of its batches have just returned */
+    struct gf_buf spans;   /* struct gf_batch_span */
+    struct gf_buf slots;   /* union gf_batch_slot */
+    uint32_t away_count;   /* batches that are not back, or are early; and queued rows */
+    uint32_t keys_count;   /* of closed spans */
+    uint32_t steps_count;  /* rows and riders */
+    struct gf_buf sharers; /* uint64_t: clients whose commands are to share a commit */
+    size_t requests_size;  /* bytes that the clients have sent */
     _Atomic(const struct gf_buf *) turned_back; /* gf_batch_verdict; NULL: it is not decided yet */
     bool has_joint_write;
     bool is_in_epoch;                /* it keeps the epoch open until its tied writes have run */

@@ -41,7 +41,21 @@ bool gf_batch_is_split(const struct gf_batch_command *command)
            command->size <= (row->flags & GF_READ ? READ_SIZE_MAX : GF_REQUEST_LARGE);
 }
 
-/* Returns false: a key is on another node, or its core has no room. */
+/* Events must come in the order of the keys. So only neighbours share a part, and with it a moment. */
+static bool keeps_key_order(const struct gf_worker *worker, const struct gf_command *row)
+{
+    return GF_UNLIKELY(worker->events.moments.are_used) &&
+           (!(row->flags & GF_READ) || (worker->events.events.wanted & GF_EVENT_KEY_MISS));
+}
+
+bool gf_batch_split_fits(const struct gf_worker *worker, const struct gf_batch_command *command)
+{
+    return !keeps_key_order(worker, command->row) ||
+           command->words_count - 1 <= GF_CORES_MAX * (uint32_t)command->row->key_step;
+}
+
+/* The parts are listed last to first. Returns false: a key is on another node, or its core has no
+ * room. */
 static bool split_plan(struct split *split, const struct gf_worker *worker,
                        const struct gf_batch_command *command)
 {
@@ -49,6 +63,7 @@ static bool split_plan(struct split *split, const struct gf_worker *worker,
     size_t step = (size_t)command->row->key_step;
     uint32_t count = (command->words_count - 1) / (uint32_t)step;
     uint16_t numbers[GF_CORES_MAX]; /* by core: 1 + the index of its part; or 0 */
+    bool keeps_order = keeps_key_order(worker, command->row);
 
     memset(numbers, 0, worker->core->count * sizeof(*numbers));
     split->keys_count = count;
@@ -58,7 +73,8 @@ static bool split_plan(struct split *split, const struct gf_worker *worker,
         uint16_t core = worker->homes[partition];
         struct part *part;
 
-        if (core == GF_NOT_HERE || numbers[core] == 0) {
+        if (core == GF_NOT_HERE || numbers[core] == 0 ||
+            (keeps_order && numbers[core] != split->parts_count)) {
             if (!gf_batching_has_room(worker, core))
                 return false;
             split->parts[split->parts_count++] = (struct part){.core = core};
@@ -111,7 +127,7 @@ static void split_put(struct gf_conn *conn, const struct gf_batch_command *comma
 
     *slots++ = head;
     memcpy(slots + split->parts_count, split->key_parts, split->keys_count);
-    for (uint32_t i = 0; i < split->parts_count; i++)
+    for (uint32_t i = split->parts_count; i-- > 0;)
         part_put(conn, command, split, &split->parts[i], &slots[i])->marks =
             marks | GF_BATCHED_PART;
 }
@@ -143,7 +159,8 @@ bool gf_batch_split_add(struct gf_conn *conn, const struct gf_ahead *ahead)
     bool writes;
 
     if (!gf_batch_admits(conn, ahead) || !gf_batch_is_split(&command) ||
-        !split_plan(&split, worker, &command) || !split_has_room(worker, ahead, &split))
+        !gf_batch_split_fits(worker, &command) || !split_plan(&split, worker, &command) ||
+        !split_has_room(worker, ahead, &split))
         return false;
     writes = !(ahead->command->flags & GF_READ);
     if ((writes || gf_order_is_strict(conn)) && !gf_order_join(conn, ahead))

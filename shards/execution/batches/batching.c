@@ -108,7 +108,7 @@ static bool epoch_enter(struct gf_batching *batching)
 }
 
 /* The logs must have epochs, so that a crash keeps all rows or none. A client that tracks keys by
- * broadcast gets those of one command in one message. */
+ * broadcast gets those of one command in one message, and other nodes get its events in order. */
 static bool takes_joint_write(const struct gf_worker *worker)
 {
     if (worker->record.on && !may_enter_epoch(worker))
@@ -117,7 +117,7 @@ static bool takes_joint_write(const struct gf_worker *worker)
         if (atomic_load(&worker->server->workers[core].audience.bcast_trackers) > 0)
             return false;
     }
-    return !gf_order_events_are_heard(worker);
+    return !(worker->audience.sends_events_away && worker->audience.wants_command_events);
 }
 
 bool gf_batch_begin_joint_write(struct gf_batching *batching)
@@ -145,6 +145,18 @@ bool gf_batching_tie_span(struct gf_worker *worker)
         if (slots[span->untied].core != GF_BATCH_SPLIT) /* a split write is tied anyway */
             gf_batched_at(batching->set, slots + span->untied)->marks |= GF_BATCHED_TIED;
     }
+    return true;
+}
+
+bool gf_batching_share_commit(const struct gf_conn *conn)
+{
+    const struct gf_batching *batching = conn->worker->batching;
+    uint64_t client = conn->session.id;
+
+    if (conn->order.first_serial != batching->serial)
+        return false;
+    if (!gf_batch_is_turned_back(&batching->set->sharers, client))
+        gf_buf_add(&batching->set->sharers, (struct gf_bytes){(char *)&client, sizeof(client)});
     return true;
 }
 
@@ -183,6 +195,8 @@ static __attribute__((noinline)) void span_open(struct gf_conn *conn)
     gf_batch_set_open(batching);
     gf_conn_pin(conn);
     gf_request_line_up(place);
+    if (conn->requests_count == 1)
+        conn->order.first_serial = batching->serial;
     conn->has_hopped = true;
     conn->order.has_spans = true;
     batching->span = (struct gf_batch_span){

@@ -41,7 +41,7 @@ void gf_borrow_give_back(struct gf_worker *worker)
 bool gf_borrow_is_on(const struct gf_worker *worker)
 {
     return gf_balance_is_gathered(&worker->balance) && !worker->durable.sync &&
-           !worker->audience.wants_events;
+           !worker->audience.sends_events_away;
 }
 
 /* Its answer and its changes wait for nothing, and it will not ask for slices. */
@@ -55,7 +55,7 @@ static bool may_borrow(const struct gf_conn *conn, const struct gf_plan *plan, u
     if (conn->requests_count > 0 || conn->jobs_count > 0 || conn->session.no_touch ||
         worker->durable.sync)
         return false;
-    if (worker->audience.wants_events) /* it would overtake the owner's events on their way here */
+    if (worker->audience.sends_events_away) /* it would overtake the owner's */
         return false;
     return !(flags & GF_WRITE) || !worker->record.on || gf_epochs_are_on(worker);
 }

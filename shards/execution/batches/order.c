@@ -11,9 +11,7 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define BULK_MIN 16u       /* so many pushes with one command load data, and hand nothing over */
-#define CHAIN_KEYS_MAX 16u /* behind more, a round trip is cheap enough, but for the disk */
-#define CHAIN_COMMANDS 1024u
+#define BULK_MIN 16u /* so many pushes with one command load data, and hand nothing over */
 
 /* It uses nothing but its key, and has one place in conn->requests. */
 static bool fits_waves(const struct gf_ahead *ahead)
@@ -92,32 +90,18 @@ static bool logs_need_order(const struct gf_worker *worker)
     return worker->record.on && (worker->durable.sync || !gf_record_is_replicated(&worker->record));
 }
 
-bool gf_order_has_events(const struct gf_conn *conn)
+/* Each core sends its own events to the other nodes. */
+static bool events_need_order(const struct gf_conn *conn)
 {
-    uint64_t order = conn->worker->settings.pipeline_order;
-    bool is_pipelined = conn->order.is_followed || (conn->attention & GF_ATTENTION_CHAIN);
+    const struct gf_audience *audience = &conn->worker->audience;
 
-    return (order == GF_PIPELINE_STRICT ||
-            (order == GF_PIPELINE_PUSHES && is_pipelined && !conn->tracking)) &&
-           gf_order_events_are_heard(conn->worker);
-}
-
-/* The command may write, and its events must leave from the connection's core. */
-static bool chains_for_events(const struct gf_conn *conn, const struct gf_command *command)
-{
-    const struct gf_worker *worker = conn->worker;
-
-    if (command && !(command->traits & GF_RUNS_SCRIPT) &&
-        ((command->flags & (GF_READ | GF_HOME)) || (command->traits & GF_PINGS)))
-        return false;
-    return (conn->order.is_followed || worker->settings.pipeline_order == GF_PIPELINE_STRICT) &&
-           !worker->layout.splits_keys && !conn->tracking && !is_exempt(conn) &&
-           gf_order_has_events(conn);
+    return gf_order_is_strict(conn) && audience->sends_events_away &&
+           audience->wants_command_events;
 }
 
 bool gf_order_stays_home(const struct gf_conn *conn)
 {
-    return (conn->worker->attention & GF_ATTENTION_MONITOR) || gf_order_has_events(conn);
+    return (conn->worker->attention & GF_ATTENTION_MONITOR) || events_need_order(conn);
 }
 
 static bool stays_on_node(const struct gf_worker *worker, const struct gf_ahead *ahead)
@@ -141,32 +125,14 @@ static bool has_order(const struct gf_conn *conn, const struct gf_ahead *ahead,
     if (conn->order.is_away || !stays_on_node(conn->worker, ahead))
         return false;
     return (command && (command->flags & GF_READ)) || conn->jobs_count > 0 ||
-           !(logs_need_order(conn->worker) || gf_order_has_events(conn));
-}
-
-static void chain_begin(struct gf_conn *conn)
-{
-    conn->attention |= GF_ATTENTION_CHAIN;
-    conn->order.chain_end = conn->session.commands + CHAIN_COMMANDS;
-}
-
-static enum gf_order_verdict wait_and_chain(struct gf_conn *conn)
-{
-    if (!conn->worker->layout.splits_keys && !conn->tracking &&
-        (conn->worker->durable.sync ||
-         conn->batched_count + conn->requests_count <= CHAIN_KEYS_MAX))
-        chain_begin(conn);
-    return wait_for_all(conn);
+           !(logs_need_order(conn->worker) || events_need_order(conn));
 }
 
 /* A job runs at home, which logs nothing while it still reads its own log. */
-bool gf_order_chains(struct gf_conn *conn, const struct gf_command *command)
+static bool shares_commit(struct gf_conn *conn)
 {
-    if (conn->session.commands >= conn->order.chain_end || conn->tracking ||
-        (conn->worker->attention & GF_ATTENTION_LOADING))
-        conn->attention &= ~(uint32_t)GF_ATTENTION_CHAIN;
-    return (conn->attention & GF_ATTENTION_CHAIN) && !gf_command_is_strict(command) &&
-           ((command->flags & GF_WRITE) || conn->jobs_count > 0);
+    return !conn->worker->layout.splits_keys && !conn->tracking && !conn->order.is_away &&
+           !(conn->worker->attention & GF_ATTENTION_LOADING) && gf_batching_share_commit(conn);
 }
 
 /* Over nodes, a script's text or name takes the place of a key. */
@@ -210,13 +176,14 @@ enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahea
     if (has_order(conn, ahead, command))
         return GF_ORDER_GO;
     if (gf_order_is_strict(conn))
-        return command && (command->flags & GF_WRITE) ? wait_and_chain(conn) : wait_for_all(conn);
+        return command && (command->flags & GF_WRITE) && shares_commit(conn) ? GF_ORDER_GO
+                                                                             : wait_for_all(conn);
     if (!is_push(command))
         return GF_ORDER_GO;
     if (command->traits & GF_RUNS_SCRIPT)
         return follows_scripts(conn, ahead) ? GF_ORDER_GO : wait_for_all(conn);
     if (!conn->worker->layout.splits_keys || !fits_waves(ahead) || !may_have_waves(conn))
-        return command == order->command ? GF_ORDER_GO : wait_and_chain(conn);
+        return command == order->command || shares_commit(conn) ? GF_ORDER_GO : wait_for_all(conn);
     return command == order->command && conn->requests_count >= BULK_MIN ? GF_ORDER_GO
                                                                          : defer(conn, ahead, data);
 }
@@ -271,8 +238,6 @@ void gf_order_look_back(struct gf_conn *conn, const struct gf_ahead *ahead, bool
         conn->order.position = 0;
         return;
     }
-    if (chains_for_events(conn, command))
-        chain_begin(conn);
     if (runs_at_once || !command ||
         (!gf_command_is_exec(command) && (conn->transaction || (command->flags & GF_HOME))))
         return;
@@ -285,12 +250,10 @@ void gf_order_look_back(struct gf_conn *conn, const struct gf_ahead *ahead, bool
 
 static __attribute__((noinline)) bool may_follow(struct gf_conn *conn, const struct gf_ahead *ahead)
 {
-    if (chains_for_events(conn, ahead->command))
-        return false;
     if (is_unbound(conn, ahead) || has_order(conn, ahead, ahead->command))
         return true;
-    return !conn->order.is_away && !conn->order.is_loose && !gf_order_has_events(conn) &&
-           gf_batching_tie_span(conn->worker);
+    return (!conn->order.is_away && !conn->order.is_loose && gf_batching_tie_span(conn->worker)) ||
+           shares_commit(conn);
 }
 
 bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead)

@@ -1,17 +1,13 @@
 /* What a command of a pipeline waits for: see `pipeline-order`.
  *
- * On one node, commands take effect in order by themselves (batching.h). That leaves four things.
+ * On one node, commands take effect in order by themselves (batching.h). That leaves three things.
  *
  * KEYS and the like pass a long write, which then takes effect later than its place. So they wait
  * for one that is *followed* by more commands. After a *lone* one, what its client sends waits.
  *
  * A crash must not keep a *push* (GF_HANDS_OVER, or a script) without the earlier writes. Rows get
- * that from the epoch of their set. Otherwise the push waits until those are answered. That would
- * cost a wait for the disk for each push, so the next commands form a *chain*: they run as jobs,
- * which share their commits.
- *
- * The events of two cores may pass each other. So while events are heard, a pipeline's writes form
- * a chain too, and all their events leave from the connection's core.
+ * that from the epoch of their set. Without one, all that the client has in the set shares a
+ * commit. A push waits only for the writes of earlier sets.
  *
  * Between nodes there is no order, so a push waits for earlier writes there, too (waves.h).
  */
@@ -34,15 +30,10 @@ enum gf_order_verdict {
 
 /* gf_order_is_strict - all that the commands do keeps the order of the pipeline. A macro, because
  * this header cannot see the worker. */
-#define gf_order_is_strict(conn)                                                                   \
-    ((conn)->worker->settings.pipeline_order == GF_PIPELINE_STRICT ||                              \
-     (GF_UNLIKELY((conn)->worker->audience.wants_command_events) && gf_order_has_events(conn)))
-
-/* gf_order_has_events - the events of the connection's pipeline must keep their order. */
-bool gf_order_has_events(const struct gf_conn *conn);
+#define gf_order_is_strict(conn) ((conn)->worker->settings.pipeline_order == GF_PIPELINE_STRICT)
 
 /* gf_order_stays_home - its jobs must run on its own core: only from there do monitors and
- * subscribers hear of its commands in order. */
+ * other nodes hear of its commands in order. */
 bool gf_order_stays_home(const struct gf_conn *conn);
 
 /* gf_order_admit - the next command of a connection that has requests under way, or waves.
@@ -56,8 +47,8 @@ enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahea
  * more bytes have come. */
 void gf_order_expect(struct gf_conn *conn, bool has_more);
 
-/* gf_order_look_back - before a command, if conn->order.position is set, or with `strict`. Earlier
- * writes that ran at once may still have their commit or their events under way. */
+/* gf_order_look_back - before a command, if conn->order.position is set. Earlier writes that ran at
+ * once may still have their commit under way. */
 void gf_order_look_back(struct gf_conn *conn, const struct gf_ahead *ahead, bool runs_at_once);
 
 /* gf_order_started - the command has run or is under way, and there are requests or waves. */
@@ -68,9 +59,5 @@ void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead);
 bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead);
 void gf_order_note(struct gf_conn_order *order, const struct gf_command *command, uint64_t hash);
 
-/* gf_order_chains - the connection's next command on keys is to be a job. */
-bool gf_order_chains(struct gf_conn *conn, const struct gf_command *command);
-
-/* gf_order_events_are_heard - somebody may get an event of a command. Those of several cores would
- * not keep their order. */
+/* gf_order_events_are_heard - somebody may get an event of a command. */
 bool gf_order_events_are_heard(const struct gf_worker *worker);

@@ -272,7 +272,7 @@ static uint32_t run_ahead(struct gf_conn *conn, const char *data, uint32_t count
 
         if (GF_UNLIKELY(conn->held || conn->state != GF_CONN_OPEN))
             break;
-        if (GF_UNLIKELY(conn->order.position != 0 || gf_order_is_strict(conn)))
+        if (GF_UNLIKELY(conn->order.position != 0))
             gf_order_look_back(conn, ahead, ahead->here && way != WAY_BATCH && !is_under_way(conn));
         if (GF_UNLIKELY(is_under_way(conn))) {
             enum gf_order_verdict verdict;

@@ -6,7 +6,6 @@
 #include "core/core.h"
 #include "shards/base/partitions/lifecycle.h"
 #include "shards/base/partitions/message.h"
-#include "shards/execution/batches/order.h"
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/worker.h"
@@ -39,8 +38,7 @@ static bool conn_is_quiet(const struct gf_conn *conn)
 static bool may_move(const struct gf_conn *conn)
 {
     return conn->worker->handovers_stopped == 0 && !gf_access_may_review(conn) &&
-           !(conn->worker->attention & GF_ATTENTION_MONITOR) &&
-           !(conn->in.size > 0 && gf_order_has_events(conn)); /* in the middle of a pipeline */
+           !(conn->worker->attention & GF_ATTENTION_MONITOR);
 }
 
 /* It goes on as if it had never been asked to move; its next command may begin anew. */

@@ -11,7 +11,6 @@
 #include "modules/strict.h"
 #include "shards/execution/batches/batching.h"
 #include "shards/execution/batches/borrow.h"
-#include "shards/execution/batches/order.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/dispatch/handover.h"
 #include "shards/execution/jobs/request_run.h"
@@ -294,13 +293,13 @@ static bool sorts_as_job(const struct gf_worker *worker, const struct gf_ahead *
 
 /* A command without keys has no place in the order. Behind a job, only another job may be under
  * way. One with a single key is cheaper by itself. */
-static bool must_drain(const struct gf_conn *conn, struct gf_plan *plan, bool has_keys, bool chains)
+static bool must_drain(const struct gf_conn *conn, struct gf_plan *plan, bool has_keys)
 {
     if (conn->requests_count == 0)
         return false;
     if (conn->jobs_count == 0)
-        return chains || (has_keys && plan->keys_count == 0);
-    if (gf_command_has_one_key(plan->command) && !chains)
+        return has_keys && plan->keys_count == 0;
+    if (gf_command_has_one_key(plan->command))
         return true;
     return !has_keys || plan->keys_count == 0 || (plan->command->flags & GF_BLOCKING) ||
            conn->jobs_core != conn->worker->core->id || conn->tracking;
@@ -321,7 +320,7 @@ static bool joins_without_plan(struct gf_conn *conn, const struct gf_ahead *ahea
 bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct gf_bytes *words)
 {
     struct gf_worker *worker = conn->worker;
-    bool has_keys, chains, started = true;
+    bool has_keys, started = true;
     struct gf_plan plan;
 
     if (!gf_command_has_keys(ahead->command)) {
@@ -334,8 +333,7 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
     if (joins_without_plan(conn, ahead))
         return true;
     has_keys = plan_make(&plan, conn, ahead, words);
-    chains = plan.keys_count > 0 && gf_order_chains(conn, ahead->command);
-    if (must_drain(conn, &plan, has_keys, chains)) {
+    if (must_drain(conn, &plan, has_keys)) {
         gf_conn_drain(conn);
         started = false;
     } else if (!has_keys) {
@@ -345,8 +343,7 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
         started = start_as_compound(conn, ahead, words);
     } else if (may_block(ahead->command, &plan)) {
         started = start_blocking(conn, ahead, words, &plan);
-    } else if (chains ||
-               (conn->jobs_count > 0 && conn->requests_count > 0)) { /* wherever its keys are */
+    } else if (conn->jobs_count > 0 && conn->requests_count > 0) { /* wherever its keys are */
         worker->request_hooks->start_command(request_make(conn, ahead, words), &plan);
     } else if (!gf_plan_spans(&plan, ahead->command->flags)) {
         started = start_on_one_core(conn, ahead, words, &plan);

@@ -172,7 +172,7 @@ static bool must_drain(const struct gf_conn *conn, const struct gf_command *comm
         return false;
     if (conn->attention & GF_ATTENTION_SCRIPTS) /* they may use any key; see gf_route */
         return (command->flags & GF_HOME) || !gf_command_has_keys(command) ||
-               (gf_command_has_one_key(command) && !(conn->attention & GF_ATTENTION_CHAIN));
+               gf_command_has_one_key(command);
     if (command->traits & GF_PUBLISHES)
         return false;
     return runs_with_session(conn, command) || gf_session_is_subscribed_ping(conn, command);
@@ -264,6 +264,10 @@ bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
         gf_conn_drain(conn);
         return false;
     }
+    if (conn->subscriber && a.command &&
+        (a.command->traits & (GF_SUBSCRIBER_OK | GF_SUBSCRIBES)) == GF_SUBSCRIBER_OK &&
+        !worker->request_hooks->has_heard_all(conn))
+        return false;
     if (!a.command && conn->session.from_peer && run_for_peer(&a))
         return true;
     if (conn->attention & GF_ATTENTION_REPLY)

@@ -11,6 +11,7 @@ struct gf_exec_rows {
     struct gf_worker *worker;
     struct gf_request *first; /* that has not begun; the others follow by gf_row.next */
     struct gf_request **end;
+    struct gf_moment last_moment;
     struct gf_buf hashes;
     struct gf_buf partitions;
     struct gf_claim keys;
@@ -38,6 +39,7 @@ void gf_exec_rows_add(struct gf_exec_rows *rows, struct gf_request *request)
                (struct gf_bytes){(const char *)request->partitions, count * sizeof(uint16_t)});
     rows->keys.count += count;
     rows->keys.changes |= gf_request_writes(request);
+    rows->last_moment = request->row.late.moment;
     request->row.exec = rows;
     request->holds = true;
     request->claim = (struct gf_claim){.hashes = request->hashes};
@@ -49,9 +51,11 @@ void gf_exec_rows_add(struct gf_exec_rows *rows, struct gf_request *request)
 static void rows_end(struct gf_exec_rows *rows)
 {
     struct gf_worker *worker = rows->worker;
+    struct gf_moment outer = gf_moment_keep(worker, rows->last_moment);
 
     gf_waiters_after(worker); /* they queue before the others */
     gf_locks_release(&worker->locks, &rows->keys);
+    (void)gf_moment_keep(worker, outer);
     gf_buf_deinit(&rows->hashes);
     gf_buf_deinit(&rows->partitions);
     gf_free(GF_MEMORY_OTHER, rows);
@@ -61,12 +65,15 @@ static void first_begin(struct gf_claim *claim)
 {
     struct gf_exec_rows *rows = gf_container(claim, struct gf_exec_rows, loan);
     struct gf_request *request = rows->first;
+    struct gf_worker *worker = rows->worker;
+    struct gf_moment outer = gf_moment_keep(worker, request->row.late.moment);
 
     rows->first = request->row.next;
     if (request->row.has_postponed)
-        gf_request_slice(rows->worker, request);
+        gf_request_slice(worker, request);
     else
-        gf_request_run_here(rows->worker, request);
+        gf_request_run_here(worker, request);
+    (void)gf_moment_keep(worker, outer);
 }
 
 static void rows_run(struct gf_claim *claim)

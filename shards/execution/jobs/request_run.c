@@ -42,12 +42,16 @@ static bool request_do_errand(struct gf_worker *worker, struct gf_request *reque
     return true;
 }
 
-void gf_request_foresee(struct gf_worker *worker, const struct gf_request *request)
+void gf_request_foresee(struct gf_worker *worker, struct gf_request *request)
 {
     struct gf_keys keys;
 
-    if (!worker->settings.search_indexes[0] || request->caller.db != 0 || request->waiter ||
-        !request->hashes || !gf_request_writes(request))
+    if (request->waiter || !request->hashes)
+        return;
+    if (gf_link_is_free(&request->row.late.link))
+        gf_list_push_back(&worker->events.moments.late, &request->row.late.link);
+    if (!worker->settings.search_indexes[0] || request->caller.db != 0 ||
+        !gf_request_writes(request))
         return;
     gf_keys_init(&keys, request->command, request->words, request->words_count);
     for (uint32_t i = 0; i < keys.count; i++)
@@ -73,6 +77,8 @@ static void request_hold(struct gf_worker *worker, struct gf_request *request, b
                    (is_cold || row->is_part || row->now_ms != 0 || request->caller.is_followed),
     };
     gf_locks_take(&worker->locks, &request->claim);
+    if (row->late.moment.step == 0)
+        row->late.moment = gf_moment_now(worker);
     if (request->claim.changes)
         gf_request_foresee(worker, request);
     if (row->now_ms == 0)
@@ -180,6 +186,12 @@ __attribute__((noinline)) void gf_request_limit_burst(struct gf_worker *worker,
         gf_chain_cut(&request->reply);
 }
 
+static void request_end_lateness(struct gf_request *request)
+{
+    if (!gf_link_is_free(&request->row.late.link))
+        gf_list_remove(&request->row.late.link);
+}
+
 /* It has run here, and goes home when what it answers is on the disk. */
 static void request_finish(struct gf_worker *worker, struct gf_request *request)
 {
@@ -199,6 +211,7 @@ void gf_request_ran(struct gf_worker *worker, struct gf_request *request)
     if (request->row.is_part)
         gf_worker_stats_of(worker, request->command)->duration_ns += request->duration_ns;
     request->holds &= !exec;
+    request_end_lateness(request);
     request_let_go(worker, request);
     request_finish(worker, request);
     if (exec)
@@ -216,9 +229,11 @@ static void request_granted(struct gf_claim *claim)
 {
     struct gf_request *request = gf_container(claim, struct gf_request, claim);
     struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_moment outer = gf_moment_keep(worker, request->row.late.moment);
 
     GF_ASSERT(request->state == GF_REQUEST_WAITING);
     gf_request_run_here(worker, request);
+    (void)gf_moment_keep(worker, outer);
 }
 
 void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
@@ -247,6 +262,7 @@ static void request_refused(struct gf_claim *claim, enum gf_claim_refusal why)
 
     GF_ASSERT(request->state == GF_REQUEST_WAITING);
     request->holds = false;
+    request_end_lateness(request);
     gf_request_refuse(worker, request, gf_claim_refusal_message(why));
     gf_request_return(worker, request);
 }
@@ -291,12 +307,16 @@ static bool request_claim(struct gf_worker *worker, struct gf_request *request)
     request->claim.changes = (!is_free || request->caller.is_followed) && request->hashes &&
                              !request->waiter && gf_request_writes(request);
     request->holds = sliced;
+    request->row.late.moment =
+        request->claim.is_first ? gf_moment_now(worker) : gf_moment_next(worker);
     if (gf_locks_claim(&worker->locks, &request->claim)) {
         if (request->claim.changes)
             gf_request_foresee(worker, request);
         return true;
     }
-    if (gf_claim_is_placed(&request->claim) && !request->claim.is_first) {
+    if (!gf_claim_is_placed(&request->claim)) {
+        request->row.late.moment = (struct gf_moment){0};
+    } else if (!request->claim.is_first) {
         request->row.now_ms = gf_core_now_ms(worker->core);
         gf_request_foresee(worker, request);
     }

@@ -42,8 +42,8 @@ void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
                        enum gf_message_id error);
 
 /* gf_request_foresee - it waits at its place, while later commands of its client may take effect.
- * So a query must wait for what it writes. */
-void gf_request_foresee(struct gf_worker *worker, const struct gf_request *request);
+ * So their events must wait for it, and a query for what it writes. */
+void gf_request_foresee(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_request_return - on the owner: it is done, and goes home. */
 void gf_request_return(struct gf_worker *worker, struct gf_request *request);

@@ -199,6 +199,7 @@ static void job_ended(struct gf_slice *slice)
     struct row_job *job = job_of(slice);
     struct gf_worker *worker = slice->worker;
     struct gf_request *request = job->request;
+    struct gf_moment outer = gf_moment_keep(worker, slice->moment);
 
     if (job->is_cold)
         readers_advance(&worker->slicing);
@@ -206,6 +207,7 @@ static void job_ended(struct gf_slice *slice)
         job->is_starting = false;
     else if (job_end(job))
         gf_request_ran(worker, request);
+    (void)gf_moment_keep(worker, outer);
 }
 
 /* Without memory for a stack, a command runs in one go and blocks for its values. */
@@ -225,6 +227,7 @@ bool gf_row_job_start(struct gf_worker *worker, struct gf_request *request, bool
     GF_ASSERT(request->holds);
     job->slice = (struct gf_slice){
         .worker = worker, .stacks = &slicing->stacks, .yield = slice_yield, .ended = job_ended};
+    job->slice.moment = request->row.late.moment;
     job->request = request;
     job->is_cold = is_cold;
     if (is_cold && !values_find(job))

@@ -25,7 +25,7 @@ static void publish(struct gf_notify *notify, const char *kind, const struct gf_
     gf_buf_add_text(&notify->channel, start);
     gf_buf_add(&notify->channel, what);
     channel = (struct gf_bytes){.data = notify->channel.data, .size = notify->channel.size};
-    notify->worker->audience.events_count++;
+    notify->worker->audience.events_count += notify->worker->audience.sends_events_away;
     gf_publish_event(notify->worker, owner, channel, message);
 }
 
@@ -66,7 +66,8 @@ void gf_notify_apply(struct gf_worker *worker)
     GF_ASSERT(good); /* gf_settings_check has looked */
     gf_events_want(&worker->events, &notify->sink,
                    (notify->flags & both) != 0 ? notify->flags & ~both : 0);
-    worker->audience.wants_events = notify->sink.wanted != 0;
+    worker->audience.sends_events_away = notify->sink.wanted != 0 && worker->layout.splits_keys;
+    worker->events.moments.are_used = notify->sink.wanted != 0 && !worker->layout.splits_keys;
     worker->audience.wants_command_events =
         (notify->sink.wanted & ~(uint32_t)(GF_EVENT_EXPIRED | GF_EVENT_EVICTED)) != 0;
 }

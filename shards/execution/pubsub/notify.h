@@ -4,8 +4,8 @@
  *       __keyspace@0__:k    "set"
  *       __keyevent@0__:set  "k"
  *
- * The core that made the changes publishes them in order, after the command's answer. No message is
- * built while the server has no subscribers.
+ * The core that makes a change publishes it, with the moment of its command (publish_order.h). No
+ * message is built while the server has no subscribers.
  */
 #pragma once
 

@@ -237,6 +237,7 @@ void gf_publish_event(struct gf_worker *worker, uint16_t key_owner, struct gf_by
     if (!publication)
         return;
     publication->key_owner = key_owner;
+    publication->moment = gf_moment_now(worker);
     publication->leaves_node = worker->pubsub->deliveries.to_nodes && key_owner != GF_OTHER_NODE;
     publication_fill(publication, channel, message);
     gf_publication_start(worker, publication);
@@ -258,7 +259,7 @@ void gf_publish_here(struct gf_worker *worker, int kind, struct gf_bytes channel
 
 static enum gf_subscription_kind kind_of(const struct gf_command *command)
 {
-    return command->name[0] == 'S' ? GF_SUBSCRIPTION_SHARD : GF_SUBSCRIPTION_CHANNEL;
+    return command && command->name[0] == 'S' ? GF_SUBSCRIPTION_SHARD : GF_SUBSCRIPTION_CHANNEL;
 }
 
 /* Whether this PUBLISH is fenced (publish.h). `wanted`: some core has subscribers now. */
@@ -347,6 +348,7 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     }
     publication = request_create(conn, ahead->command, words, fenced);
     request = publication->request;
+    publication->moment = gf_moment_next(worker);
     publication->leaves_node = leaves_node;
     if (gf_embargo_is_on(worker))
         gf_publication_hold_until(worker, publication, conn->position);
@@ -355,6 +357,29 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     if (leaves_node)
         gf_request_retire(worker, request); /* a move need not wait for it */
     return true;
+}
+
+/* It waits for a message that nobody gets. A Sentinel's PING must not wait for a lock. */
+bool gf_publish_has_heard_all(struct gf_conn *conn)
+{
+    const struct gf_bytes words[] = {GF_BYTES(""), GF_BYTES(""), GF_BYTES("")};
+    struct gf_worker *worker = conn->worker;
+
+    if (conn->subscriber->has_waited || !worker->events.moments.are_used ||
+        (conn->attention & GF_ATTENTION_SENTINEL)) {
+        conn->subscriber->has_waited = false;
+        return true;
+    }
+    if (conn->requests_count == 0) {
+        struct gf_publication *publication = request_create(conn, NULL, words, false);
+
+        conn->subscriber->has_waited = true;
+        publication->only_counts = publication->request->discard = true;
+        publication->moment = gf_moment_next(worker);
+        gf_publication_send(worker, publication);
+    }
+    gf_conn_drain(conn);
+    return false;
 }
 
 void gf_publish_count(struct gf_conn *conn, const struct gf_command *command,
@@ -391,8 +416,9 @@ static const struct gf_fanout_command_kind receivers_kind = {
     .answer = receivers_answer,
 };
 
-/* A script or transaction needs the number of receivers now, long before it is committed. So
- * `publication` only counts them, and a copy is held. Any core may have subscribers by then. */
+/* A script or transaction needs the number of receivers now, long before it is committed, and the
+ * rows of a watermark may wait for its keys. So `publication` only counts them, and a copy follows.
+ * Any core may have subscribers by then. */
 static void publication_postpone(struct gf_conn *conn, struct gf_publication *publication)
 {
     struct gf_worker *worker = conn->worker;
@@ -407,7 +433,11 @@ static void publication_postpone(struct gf_conn *conn, struct gf_publication *pu
     }
     copy->leaves_node = worker->pubsub->deliveries.to_nodes != NULL;
     publication_fill(copy, publication->channel, publication->message);
-    gf_publication_hold(worker, copy, conn->session.id);
+    copy->moment = gf_moment_now(worker);
+    if (gf_embargo_is_on(worker))
+        gf_publication_hold(worker, copy, conn->session.id);
+    else
+        gf_publication_send(worker, copy);
 }
 
 void gf_publish_run(struct gf_exec *x)
@@ -431,7 +461,7 @@ void gf_publish_run(struct gf_exec *x)
                                        struct gf_publish_fanout, fanout);
     gf_fanout_command_hold(&publication->queued->fanout);
     publication->leaves_node = worker->pubsub->deliveries.to_nodes != NULL;
-    if (gf_embargo_is_on(worker))
+    if (gf_embargo_is_on(worker) || worker->events.moments.are_used)
         publication_postpone(gf_session_of(x)->conn, publication);
     gf_publication_send(worker, publication);
 }

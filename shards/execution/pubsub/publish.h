@@ -10,7 +10,8 @@
  *
  * Order: legs travel in order, and each core delivers from one queue. So a subscriber gets the
  * messages of one publisher in order. A subscription gets the messages that are queued after it was
- * made. Nothing is delivered while a command runs, so no message lands inside an answer.
+ * made. Nothing is delivered while a command runs, so no message lands inside an answer. With
+ * keyspace events, legs are put in order before they are queued (publish_order.h).
  *
  * Clients send SUBSCRIBE on one connection and PUBLISH on another without waiting in between. The
  * SUBSCRIBE may then lie unread in a socket of any core. So a PUBLISH is *fenced*: every core gets
@@ -37,6 +38,7 @@
 #include "core/driver.h"
 #include "core/list.h"
 #include "shards/base/partitions/message.h"
+#include "shards/execution/pubsub/publish_order.h"
 #include "shards/execution/pubsub/tracking.h"
 
 struct gf_ahead;
@@ -72,24 +74,26 @@ enum gf_publication_kind {
 struct gf_publish_leg {
     struct gf_message message;
     struct gf_publication *publication;
-    struct gf_link link; /* the queue of the core that delivers */
-    uint64_t sequence;   /* its place in that queue              */
-    uint64_t due_turn;   /* when it leaves the fence             */
-    bool batched;        /* BCAST: delivered, in a batch         */
-    uint64_t receivers;  /* subscriptions that it reached         */
+    struct gf_link link;             /* the queue of the core that delivers */
+    uint64_t sequence;               /* its place in that queue               */
+    uint64_t due_turn;               /* when it leaves the fence             */
+    bool batched;                    /* BCAST: delivered, in a batch         */
+    uint64_t receivers;              /* subscriptions that it reached         */
+    struct gf_publish_leg *later[2]; /* its children in gf_publish_order */
 };
 
 /* One message. Made and freed by its home core; others read it while they have a leg of it. */
 struct gf_publication {
-    uint8_t kind;        /* enum gf_subscription_kind or gf_publication_kind      */
-    bool gap;            /* messages were lost: disconnect their subscribers */
-    bool fenced;         /* each core reads its sockets first                     */
-    bool only_counts;    /* its receivers: it is void, or a copy is held          */
-    bool leaves_node;    /* other nodes get it when the cores here do             */
-    uint8_t resp;        /* REDIRECT: protocol of the caching client */
-    uint16_t key_owner;  /* of a keyspace notification; else GF_ALL_CORES */
-    uint32_t keys_count; /* REDIRECT: 0 = a flush */
-    uint32_t db;         /* BCAST: of the key */
+    uint8_t kind;            /* enum gf_subscription_kind or gf_publication_kind      */
+    bool gap;                /* messages were lost: disconnect their subscribers */
+    bool fenced;             /* each core reads its sockets first                     */
+    bool only_counts;        /* its receivers: it is void, or a copy is held          */
+    bool leaves_node;        /* other nodes get it when the cores here do             */
+    uint8_t resp;            /* REDIRECT: protocol of the caching client */
+    uint16_t key_owner;      /* of a keyspace notification; else GF_ALL_CORES */
+    uint32_t keys_count;     /* REDIRECT: 0 = a flush */
+    uint32_t db;             /* BCAST: of the key */
+    struct gf_moment moment; /* none: it waits for no other core's messages */
     uint32_t legs_out;
     uint64_t receivers;
     uint64_t writer;                  /* CLIENT ID of the writer; REDIRECT: of the caching client */
@@ -112,7 +116,9 @@ struct gf_publication {
 struct gf_deliveries {
     struct gf_list queue;                 /* gf_publish_leg.link                      */
     struct gf_list fence;                 /* legs that are not in `queue` yet         */
-    struct gf_name_table publishers;      /* that have held messages (publish_held.h) */
+    struct gf_publish_order order;        /* legs that are in neither yet */
+    uint32_t held_count;                  /* messages of publish_held.h ... */
+    struct gf_name_table publishers;      /* ... and whose they are */
     struct gf_op drain;                   /* deferred while either has legs           */
     uint64_t in_use_until_ns;             /* a second after a PUBLISH saw subscribers */
     uint64_t idle_until_ns;               /* end of the second that is being counted  */
@@ -171,6 +177,10 @@ bool gf_publish_is_wanted(const struct gf_worker *worker, int kind);
 bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
                          const struct gf_bytes *words);
 
+/* gf_publish_has_heard_all - before a subscriber's UNSUBSCRIBE, PING or the like, whose reply must
+ * follow the events of all answered commands. false: the same request must come again. */
+bool gf_publish_has_heard_all(struct gf_conn *conn);
+
 /* gf_publish_count - answers as that command would, and delivers nothing. */
 void gf_publish_count(struct gf_conn *conn, const struct gf_command *command,
                       struct gf_bytes channel);
@@ -182,8 +192,10 @@ void gf_publish_await(struct gf_worker *worker, uint64_t position, struct gf_op 
 /* gf_publish_run - the rows' run, within a transaction: answers when every core has delivered. */
 void gf_publish_run(struct gf_exec *x);
 
-/* gf_publish_leg_arrive - the message of a leg, on the core of its receivers. */
+/* gf_publish_leg_arrive - the message of a leg, on the core of its receivers.
+ * gf_publish_leg_queue - its turn has come. */
 void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_message *message);
+void gf_publish_leg_queue(struct gf_worker *worker, struct gf_publish_leg *leg);
 
 /* gf_publication_reached - one leg less is out. The last one frees the publication. */
 void gf_publication_reached(struct gf_worker *worker, struct gf_publication *publication,

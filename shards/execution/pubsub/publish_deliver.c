@@ -171,8 +171,8 @@ static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, u
     struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
     const struct gf_publication *publication = leg->publication;
     uint32_t cost = 1 + (uint32_t)(publication->message.size / COPY_COST_SIZE);
-    bool foreign_key =
-        publication->key_owner != GF_ALL_CORES && publication->key_owner != worker->core->id;
+    bool is_event = publication->key_owner != GF_ALL_CORES;
+    bool foreign_key = is_event && publication->key_owner != worker->core->id;
 
     if (!deliveries->begun)
         cursor_begin(worker);
@@ -187,7 +187,9 @@ static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, u
             return false;
         gf_deliveries_pass(worker, subscription);
         *budget -= *budget < cost ? *budget : cost;
-        if (subscription->since >= leg->sequence)
+        if (subscription->since >= leg->sequence ||
+            (is_event && worker->events.moments.are_used &&
+             gf_moment_is_before(publication->moment, subscription->moment)))
             continue;
         if (foreign_key && gf_conn_sees_one_core(subscription->conn))
             continue;
@@ -298,13 +300,20 @@ static void drain_done(struct gf_op *op, int result)
 void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_message *message)
 {
     struct gf_publish_leg *leg = gf_container(message, struct gf_publish_leg, message);
-    struct gf_pubsub *pubsub = worker->pubsub;
 
     if (leg->publication->kind == GF_PUBLICATION_BARRIER && gf_barrier_detains(worker, leg))
         return;
-    leg->sequence = ++pubsub->sequence;
+    leg->sequence = ++worker->pubsub->sequence;
     leg->receivers = 0;
     leg->due_turn = leg->publication->fenced ? worker->core->turns + FENCE_TURNS : 0;
+    if (!gf_publish_order_takes(worker, leg))
+        gf_publish_leg_queue(worker, leg);
+}
+
+void gf_publish_leg_queue(struct gf_worker *worker, struct gf_publish_leg *leg)
+{
+    struct gf_pubsub *pubsub = worker->pubsub;
+
     /* Messages must not overtake each other. Invalidations need not wait for them. */
     if (leg->publication->fenced || (leg->publication->kind < GF_PUBLICATION_INVALIDATE &&
                                      !gf_list_empty(&pubsub->deliveries.fence)))
@@ -334,5 +343,6 @@ bool gf_deliveries_quiet(const struct gf_worker *worker)
 {
     const struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
 
-    return deliveries->publications_live == 0 && !has_legs(deliveries);
+    return deliveries->publications_live == 0 && deliveries->held_count == 0 &&
+           !deliveries->order.first && !has_legs(deliveries);
 }

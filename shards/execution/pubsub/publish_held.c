@@ -48,7 +48,7 @@ static void held_settled(struct gf_worker *worker, struct gf_settle *settle)
 
         if (!behind && held->named.hash != 0)
             gf_name_table_remove(&deliveries->publishers, &held->named);
-        deliveries->publications_live--;
+        deliveries->held_count--;
         deliveries->waiting_size -= held_size(held->publication);
         held->publication->embargo = NULL;
         gf_publication_send(worker, held->publication);
@@ -63,7 +63,7 @@ static struct held *held_create(struct gf_worker *worker, struct gf_publication 
 
     *held = (struct held){.settle.done = held_settled, .publication = publication, .waits = 1};
     publication->embargo = &held->settle;
-    worker->pubsub->deliveries.publications_live++;
+    worker->pubsub->deliveries.held_count++;
     worker->pubsub->deliveries.waiting_size += held_size(publication);
     return held;
 }

@@ -49,13 +49,15 @@ struct gf_subscription {
     struct gf_link conn_link; /* conn->subscriber->subscriptions[kind]     */
     struct gf_channel *channel;
     struct gf_conn *conn;
-    uint64_t since; /* pubsub->sequence when it was made: later messages reach it */
+    uint64_t since;          /* pubsub->sequence when it was made: later messages reach it */
+    struct gf_moment moment; /* ... unless they are events of earlier commands */
 };
 
 /* What a connection is subscribed to. */
 struct gf_subscriber {
     struct gf_list subscriptions[GF_SUBSCRIPTION_KINDS];
     uint32_t counts[GF_SUBSCRIPTION_KINDS];
+    bool has_waited; /* its next command has, for earlier messages */
 };
 
 /* Invariants (gf_pubsub_check walks them):

@@ -16,9 +16,9 @@ struct gf_audience {
     _Atomic uint32_t trackers;         /* connections with CLIENT TRACKING */
     _Atomic uint32_t bcast_trackers;   /* ... in BCAST mode, or about to enter it */
     /* These three are read only by this core. */
-    bool wants_events;         /* keyspace notifications are on ... */
-    bool wants_command_events; /* ... also for what commands do */
-    uint32_t events_count;     /* that it has published; wraps */
+    bool wants_command_events; /* keyspace notifications are on for what commands do */
+    bool sends_events_away;    /* any are on, and other nodes get them */
+    uint32_t events_count;     /* that it has sent there; wraps */
     /* This core's invalidations that are not delivered yet, by CLIENT ID of their writer. */
     _Atomic uint32_t undelivered[GF_AUDIENCE_WRITERS];
 };

@@ -37,6 +37,8 @@ struct gf_request_hooks {
     /* Starts a command with GF_PUBLISHES outside a transaction. false: try it again later. */
     bool (*publish)(struct gf_conn *conn, const struct gf_ahead *ahead,
                     const struct gf_bytes *words);
+    /* See gf_publish_has_heard_all. */
+    bool (*has_heard_all)(struct gf_conn *conn);
     /* How many subscriptions of all kinds the connection has. */
     uint32_t (*subscriptions_count)(const struct gf_conn *conn);
     /* Starts a script, compound command or flush outside a transaction. false: try it later. */

@@ -4,12 +4,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "shards/base/partitions/moment.h"
+
 struct gf_core_batch;
 struct gf_exec_rows;
 struct gf_request;
 
 struct gf_row {
     uint64_t now_ms;             /* it has had to wait or pause, and keeps this time; or 0 */
+    struct gf_late_moment late;  /* ... and this moment */
     struct gf_core_batch *batch; /* whose set waits for it; or NULL */
     struct gf_exec_rows *exec;   /* that has locked its keys (exec_rows.h); or NULL ... */
     struct gf_request *next;     /* ... and runs this one next */

@@ -29,6 +29,7 @@
 #include "core/list.h"
 #include "core/timer.h"
 #include "modules/exec.h"
+#include "shards/base/partitions/moment.h"
 #include "shards/base/partitions/untouched.h"
 #include "shards/base/stats/timing.h"
 #include "shards/storage/log/draft.h"
@@ -53,6 +54,7 @@ struct gf_slice {
 
     const struct gf_run *inner; /* the command that runs                            */
     uint64_t now_ms;            /* ... and its time, which stands still             */
+    struct gf_moment moment;    /* that the job keeps; swapped with the core's while it runs */
     struct gf_timing_span span; /* of the slice that runs                           */
     uint64_t end_ns;            /* ... which is over then                           */
     uint64_t duration_ns;       /* of those before                                  */

@@ -83,6 +83,7 @@ void gf_slice_begin(struct gf_slice *slice)
 
     GF_ASSERT(!worker->slicing.running);
     worker->slicing.running = slice;
+    slice->moment = gf_moment_keep(worker, slice->moment);
     gf_timing_begin(worker, &slice->span);
     slice->end_ns = slice->span.since_ns + GF_SLICE_NS;
 }
@@ -94,6 +95,7 @@ void gf_slice_end(struct gf_slice *slice)
     slice->duration_ns += gf_timing_measure(worker, &slice->span);
     GF_VERIFY(!worker->slicing.untouched.marks); /* a command pauses only by gf_slice_pause */
     worker->slicing.running = NULL;
+    slice->moment = gf_moment_keep(worker, slice->moment);
 }
 
 void gf_slice_extend(struct gf_slice *slice)

@@ -261,12 +261,14 @@ static void session_run(struct gf_hold *hold)
     struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
     struct gf_conn *conn = batch->call_conn;
     uint64_t since_ns = hold->worker->timing.since_ns; /* the end of the slice */
+    struct gf_moment outer = gf_moment_keep(hold->worker, hold->slice.moment);
 
     conn->held = false;
     hold->worker->scripts->calling = batch;
     hold->worker->catalog->scope = scope_of(batch);
     hold->worker->embargo.cause = &hold->txn.terms.joint.staged;
     gf_session_run_queued(conn, batch->call->command, batch->call->words, batch->call->words_count);
+    (void)gf_moment_keep(hold->worker, outer);
     hold->worker->embargo.cause = NULL;
     hold->worker->catalog->scope = NULL;
     hold->worker->scripts->calling = NULL;

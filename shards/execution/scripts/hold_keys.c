@@ -107,6 +107,8 @@ static void keys_forget(struct gf_hold *hold)
     hold->all_since_ms = 0;
     hold->round_trips = 0;
     hold->txn.placed_us = 0;
+    hold->txn.terms.moment = (struct gf_moment){0};
+    (void)gf_moment_keep(hold->worker, hold->txn.terms.moment);
     hold->txn.terms.is_placed = false;
     hold->wide = false;
     hold->txn.terms.reads = false;
@@ -268,6 +270,9 @@ enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key 
     }
     if (txn->terms.is_closed && txn->placed_us == 0)
         txn->placed_us = hold->worker->core->wall_us;
+    if (txn->terms.is_closed && txn->terms.moment.step == 0)
+        txn->terms.moment = gf_moment_next(hold->worker);
+    (void)gf_moment_keep(hold->worker, txn->terms.moment);
     keys_settle(hold);
     return verdict;
 }

@@ -12,6 +12,7 @@
 
 #include "shards/base/partitions/lock.h"
 #include "shards/base/partitions/message.h"
+#include "shards/base/partitions/moment.h"
 #include "shards/storage/log/durable.h"
 #include "shards/storage/log/joint_commit.h"
 
@@ -65,6 +66,7 @@ struct gf_txn_terms {
     bool is_placed;  /* ... and has announced none: its lock is placed, or is turned back */
     bool is_wide;    /* other cores lend all their free partitions when asked */
     bool may_restart;
+    struct gf_moment moment;             /* of a closed one, once it has its keys; or none */
     uint64_t since_ms;                   /* when it began to look at keys */
     uint64_t grabbed;                    /* a filter of the keys that a GRAB waits for */
     _Atomic enum gf_txn_verdict busy;    /* GO; or the answer to those who wait for its keys */
@@ -114,6 +116,7 @@ struct gf_participant {
     bool is_prepared;
     uint64_t taken_us;              /* the core's clock at its last lock or loan */
     uint64_t placed_us;             /* ... when its LOCK came; 0: that was not placed */
+    struct gf_moment moment;        /* of its LOCK */
     uint64_t open_position;         /* of its core's multicasts, for which `is_open` holds */
     uint64_t sent_us;               /* the coordinator's when this step left */
     uint64_t dated_ms;              /* its locks keep at least what was alive then */

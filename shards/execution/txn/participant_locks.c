@@ -454,6 +454,8 @@ static void claim_granted(struct gf_claim *claim)
     struct gf_participant *p = gf_container(claim, struct gf_participant, claim);
     struct gf_worker *worker = gf_worker_of(gf_core_here());
 
+    if (p->step == GF_STEP_LOCK && p->placed_us == 0) /* rows may have passed it */
+        p->moment = gf_moment_next(worker);
     claim_use(worker, p);
     gf_participant_go_on(worker, p);
 }
@@ -562,6 +564,7 @@ bool gf_participant_claim(struct gf_worker *worker, struct gf_participant *p)
 bool gf_participant_lock(struct gf_worker *worker, struct gf_participant *p)
 {
     p->placed_us = worker->core->wall_us;
+    p->moment = gf_moment_next(worker);
     if ((!p->terms->is_whole && gf_participant_try(worker, p)) || gf_participant_claim(worker, p))
         return true;
     if (!gf_claim_is_placed(&p->claim))

@@ -82,8 +82,10 @@ static void locked(struct gf_txn *txn)
     }
     for (const struct gf_participant *p = txn->participants; p < end_of(txn); p++) {
         lacks_some |= lacks_partitions(p);
-        if (txn->terms.is_placed && gf_participant_holds(p))
+        if (txn->terms.is_placed && gf_participant_holds(p)) {
             txn->placed_us = p->placed_us;
+            txn->terms.moment = p->moment;
+        }
     }
     for (struct gf_participant *p = txn->participants; lacks_some && p < end_of(txn); p++) {
         if (p->has_taken)

@@ -98,6 +98,7 @@ void gf_fanout_start(struct gf_worker *worker, struct gf_fanout *fanout)
         if (core == worker->core->id)
             continue;
         leg->message = gf_message_of(worker, &leg_kind, core);
+        leg->message.may_visit = fanout->may_visit;
         gf_message_send(worker, &leg->message);
     }
 }

@@ -29,6 +29,7 @@ struct gf_fanout {
                                   nothing of it can be lost any more (epoch.h) ... */
     bool confirms;         /* a core answers when a read of all its keys could (durable.h) */
     bool ends_epoch;       /* it makes an epoch safe, so it waits for none */
+    bool may_visit;        /* as in struct gf_message */
     uint64_t epoch;        /* the last one of what had been written */
     struct gf_timer timer; /* while that is not safe */
     uint32_t waiting;      /* cores that have not answered */

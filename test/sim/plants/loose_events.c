@@ -1,6 +1,6 @@
-/* A planted fault: a pipeline's events leave from the cores of their keys. In the place of
- * shards/execution/batches/order.c. */
+/* A planted fault: events are delivered as they arrive. In the place of
+ * shards/execution/pubsub/publish_order.c. */
 #include "shards/worker.h"
 
-#define wants_command_events wants_events || true
-#include "shards/execution/batches/order.c"
+#define gf_moment_is_before(a, b) ((void)(a), (void)(b), false)
+#include "shards/execution/pubsub/publish_order.c"

@@ -2,5 +2,5 @@
  * shards/execution/batches/batch_riders.c. */
 #include "shards/worker.h"
 
-#define rider_serial chain_end
+#define rider_serial fed_hash
 #include "shards/execution/batches/batch_riders.c"

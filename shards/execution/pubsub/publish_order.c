@@ -1,0 +1,109 @@
+/* Collects legs, and lets them go by moment. See publish_order.h. */
+#include "shards/execution/pubsub/publish_order.h"
+
+#include "core/alloc.h"
+#include "shards/execution/pubsub/pubsub.h"
+#include "shards/worker.h"
+
+#define COLLECTED_SIZE_MAX (8u << 20)
+#define PAUSE_NS 200000u /* after a round that has stopped at a watermark */
+
+/* The events of one command have one moment, and have arrived in their order. */
+static bool leg_is_before(const struct gf_publish_leg *a, const struct gf_publish_leg *b)
+{
+    struct gf_moment ours = a->publication->moment, theirs = b->publication->moment;
+
+    return gf_moment_is_before(ours, theirs) ||
+           (!gf_moment_is_before(theirs, ours) && a->sequence < b->sequence);
+}
+
+static struct gf_publish_leg *heaps_join(struct gf_publish_leg *a, struct gf_publish_leg *b)
+{
+    struct gf_publish_leg *root, **end = &root;
+
+    while (a && b) {
+        struct gf_publish_leg *first = leg_is_before(a, b) ? a : b;
+
+        b = first == a ? b : a;
+        a = first->later[1];
+        first->later[1] = first->later[0];
+        *end = first;
+        end = &first->later[0];
+    }
+    *end = a ? a : b;
+    return root;
+}
+
+static size_t size_of(const struct gf_publish_leg *leg)
+{
+    return sizeof(*leg) + sizeof(*leg->publication) + leg->publication->size;
+}
+
+/* Messages that wait for a commit (publish_held.h) leave before the answer does. */
+static void watermark_tell(struct gf_worker *worker, struct gf_fanout *round)
+{
+    struct gf_link *late = gf_list_peek_front(&worker->events.moments.late);
+
+    gf_container(round, struct gf_publish_order, round)->watermarks[worker->core->id] =
+        late ? gf_container(late, struct gf_late_moment, link)->moment
+             : (struct gf_moment){.number = UINT64_MAX};
+    if (worker->pubsub->deliveries.held_count > 0)
+        round->legs[worker->core->id].settle.position = gf_durable_seen(worker);
+}
+
+static void round_done(struct gf_worker *worker, struct gf_fanout *round)
+{
+    struct gf_publish_order *order = gf_container(round, struct gf_publish_order, round);
+    struct gf_moment watermark = order->watermarks[0];
+    struct gf_publish_leg *leg;
+
+    for (uint16_t core = 1; core < worker->core->count; core++) {
+        if (gf_moment_is_before(order->watermarks[core], watermark))
+            watermark = order->watermarks[core];
+    }
+    gf_free(GF_MEMORY_OTHER, order->watermarks);
+    while ((leg = order->first) && leg->sequence <= order->sequence &&
+           (!gf_moment_is_before(watermark, leg->publication->moment) ||
+            order->size > COLLECTED_SIZE_MAX)) {
+        order->first = heaps_join(leg->later[0], leg->later[1]);
+        order->size -= size_of(leg);
+        gf_publish_leg_queue(worker, leg);
+    }
+    if (leg)
+        gf_timer_start(worker->core, &order->pause, leg->sequence > order->sequence ? 0 : PAUSE_NS);
+}
+
+static void round_begin(struct gf_timer *timer)
+{
+    struct gf_publish_order *order = gf_container(timer, struct gf_publish_order, pause);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    order->sequence = worker->pubsub->sequence;
+    order->watermarks = gf_alloc(GF_MEMORY_OTHER, worker->core->count * sizeof(struct gf_moment));
+    order->round =
+        (struct gf_fanout){.on_core = watermark_tell, .done = round_done, .may_visit = true};
+    gf_fanout_start(worker, &order->round);
+}
+
+static bool may_be_early(const struct gf_worker *worker)
+{
+    const struct gf_moments *moments = &worker->events.moments;
+
+    return moments->are_used && worker->pubsub->subscribers > 0 &&
+           (worker->core->count > 1 || !gf_list_empty(&moments->late));
+}
+
+bool gf_publish_order_takes(struct gf_worker *worker, struct gf_publish_leg *leg)
+{
+    struct gf_publish_order *order = &worker->pubsub->deliveries.order;
+
+    if (leg->publication->moment.step == 0 || !(order->first || may_be_early(worker)))
+        return false;
+    if (!order->first) {
+        order->pause.fired = round_begin;
+        gf_timer_start(worker->core, &order->pause, 0);
+    }
+    order->first = heaps_join(order->first, leg);
+    order->size += size_of(leg);
+    return true;
+}
