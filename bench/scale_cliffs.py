@@ -62,6 +62,7 @@ SETTINGS = {
     "cold_size": Setting("--maxmemory 1gb --cold-size 2gb"),
     "index": Setting(command="FT.CREATE i PREFIX 1 doc: SCHEMA t TAG"),
     "expiry_events": Setting("--notify-keyspace-events Ex"),
+    "session_events": Setting("--notify-keyspace-events Egx"),
     "strict_order": Setting("--pipeline-order strict"),
     "application": Setting(),
     "own_keys": Setting(EVICTING, ADD_USER, LOG_IN, is_spread=True),
@@ -173,6 +174,9 @@ def start(stack: contextlib.ExitStack, name: str, cores: int, options: Options) 
     flood(running, options, "--ms", 1)  # sets the keys, so that no measured run has to
     if name == "application":
         stack.enter_context(application(nodes[0]))
+    if name == "session_events":
+        listener = stack.enter_context(socket.create_connection(("127.0.0.1", nodes[0].port), timeout=60))
+        converse(listener, ("HELLO", "3"), ("PSUBSCRIBE", "__keyevent@*"))
     return running
 
 

@@ -88,7 +88,7 @@ static void publish_answered(struct sim_request *request, const struct sim_reply
     gf_free(GF_MEMORY_OTHER, publish);
 }
 
-/* In `words`, KEY stands for the key of the next message; CHANNEL and NUMBER for it as a PUBLISH. */
+/* KEY stands for the key of the next message; CHANNEL and NUMBER for that message itself. */
 static void words_send(struct publish terms, struct sim_client *client, const char *const *words)
 {
     struct publish *publish = gf_alloc(GF_MEMORY_OTHER, sizeof(*publish));

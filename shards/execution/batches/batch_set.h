@@ -242,10 +242,9 @@ struct gf_request *gf_batch_request(struct gf_worker *worker, const struct gf_ba
 /* gf_batch_span_end - all its replies are handed out. */
 void gf_batch_span_end(struct gf_worker *worker, struct gf_batch_span *span);
 
-/* gf_batch_riders_retry - batches are back, so there may be room for requests that wait for it. */
+/* gf_batch_riders_run - on the owner, behind the rows. gf_batch_riders_home - when it is back.
+ * gf_batch_riders_retry - batches are back, so there may be room for requests that wait for it. */
 void gf_batch_riders_retry(struct gf_worker *worker);
-
-/* gf_batch_riders_run - on the owner, behind the rows. gf_batch_riders_home - when it is back. */
 void gf_batch_riders_run(struct gf_worker *worker, struct gf_core_batch *batch,
                          const struct gf_buf *turned_back);
 void gf_batch_riders_home(struct gf_worker *worker, const struct gf_core_batch *batch);

@@ -41,7 +41,7 @@ bool gf_batch_is_split(const struct gf_batch_command *command)
            command->size <= (row->flags & GF_READ ? READ_SIZE_MAX : GF_REQUEST_LARGE);
 }
 
-/* Events must come in the order of the keys. So only neighbours share a part, and with it a moment. */
+/* Events come in the order of the keys. So only neighbours share a part, and with it a moment. */
 static bool keeps_key_order(const struct gf_worker *worker, const struct gf_command *row)
 {
     return GF_UNLIKELY(worker->events.moments.are_used) &&

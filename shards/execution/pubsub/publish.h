@@ -79,7 +79,8 @@ struct gf_publish_leg {
     uint64_t due_turn;               /* when it leaves the fence             */
     bool batched;                    /* BCAST: delivered, in a batch         */
     uint64_t receivers;              /* subscriptions that it reached         */
-    struct gf_publish_leg *later[2]; /* its children in gf_publish_order */
+    struct gf_publish_leg *later[2]; /* in gf_publish_order: its children in the heap ... */
+    struct gf_publish_leg *behind;   /* ... and the next of its list */
 };
 
 /* One message. Made and freed by its home core; others read it while they have a leg of it. */

@@ -1,7 +1,6 @@
 /* Collects legs, and lets them go by moment. See publish_order.h. */
 #include "shards/execution/pubsub/publish_order.h"
 
-#include "core/alloc.h"
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/worker.h"
 
@@ -61,11 +60,12 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *round)
         if (gf_moment_is_before(order->watermarks[core], watermark))
             watermark = order->watermarks[core];
     }
-    gf_free(GF_MEMORY_OTHER, order->watermarks);
     while ((leg = order->first) && leg->sequence <= order->sequence &&
            (!gf_moment_is_before(watermark, leg->publication->moment) ||
             order->size > COLLECTED_SIZE_MAX)) {
-        order->first = heaps_join(leg->later[0], leg->later[1]);
+        order->first = heaps_join(heaps_join(leg->later[0], leg->later[1]), leg->behind);
+        if (order->last[leg->message.home] == leg)
+            order->last[leg->message.home] = NULL;
         order->size -= size_of(leg);
         gf_publish_leg_queue(worker, leg);
     }
@@ -79,7 +79,6 @@ static void round_begin(struct gf_timer *timer)
     struct gf_worker *worker = gf_worker_of(gf_core_here());
 
     order->sequence = worker->pubsub->sequence;
-    order->watermarks = gf_alloc(GF_MEMORY_OTHER, worker->core->count * sizeof(struct gf_moment));
     order->round =
         (struct gf_fanout){.on_core = watermark_tell, .done = round_done, .may_visit = true};
     gf_fanout_start(worker, &order->round);
@@ -96,6 +95,7 @@ static bool may_be_early(const struct gf_worker *worker)
 bool gf_publish_order_takes(struct gf_worker *worker, struct gf_publish_leg *leg)
 {
     struct gf_publish_order *order = &worker->pubsub->deliveries.order;
+    struct gf_publish_leg **last = &order->last[leg->message.home];
 
     if (leg->publication->moment.step == 0 || !(order->first || may_be_early(worker)))
         return false;
@@ -103,7 +103,11 @@ bool gf_publish_order_takes(struct gf_worker *worker, struct gf_publish_leg *leg
         order->pause.fired = round_begin;
         gf_timer_start(worker->core, &order->pause, 0);
     }
-    order->first = heaps_join(order->first, leg);
+    if (*last && leg_is_before(*last, leg)) /* as a rule, so the heap has one list for each core */
+        (*last)->behind = leg;
+    else
+        order->first = heaps_join(order->first, leg);
+    *last = leg;
     order->size += size_of(leg);
     return true;
 }

@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/core.h"
 #include "shards/base/partitions/moment.h"
 #include "shards/storage/log/fanout.h"
 
@@ -23,12 +24,13 @@ struct gf_worker;
 
 /* Of one core. Zeroed: empty. While it has legs, a round is under way or due. */
 struct gf_publish_order {
-    struct gf_publish_leg *first; /* the root of a skew heap; or NULL */
+    struct gf_publish_leg *first; /* a skew heap of sorted lists, by their first legs; or NULL */
     size_t size;                  /* bytes of their publications */
     struct gf_timer pause;        /* before the next round */
     struct gf_fanout round;
-    uint64_t sequence;            /* of the last leg that arrived before it */
-    struct gf_moment *watermarks; /* by core, during a round; owned */
+    uint64_t sequence; /* of the last leg that arrived before it */
+    struct gf_moment watermarks[GF_CORES_MAX];
+    struct gf_publish_leg *last[GF_CORES_MAX]; /* of each sender, while it is collected */
 };
 
 /* gf_publish_order_takes - a leg has arrived. true: gf_publish_leg_queue follows in its turn. */

@@ -255,19 +255,19 @@ Test(rows, expiry_events_change_no_way)
     node_client_close(&listener);
 }
 
-Test(rows, a_reply_does_not_overtake_the_events_of_its_command)
+#define SET_EVENT "*3\r\n$7\r\nmessage\r\n$18\r\n__keyevent@0__:set\r\n$%zu\r\n%s\r\n"
+
+Test(rows, heard_events_change_no_way_and_come_before_a_later_pong)
 {
     struct node_client listener;
+    char heard[256];
 
     listener_open(&listener, "E$");
-    node_client_play(&clients[0], "SET @1 x\n");
-    cr_assert_eq(clients[0].conn->batched_count, 1);
-    while (clients[0].in_size == 0) {
-        node_turn(&three, 1);
-        node_turn(&three, 0);
-        node_client_read(&clients[0]);
-    }
-    node_client_read(&listener);
-    cr_assert_gt(listener.in_size, 0);
+    ask(0, "MSET @2 a @1 b\n", "+OK\r\n");
+    cr_assert_eq(lock_rounds(), 0);
+    node_client_send(&listener, "PING\r\n");
+    (void)snprintf(heard, sizeof(heard), SET_EVENT SET_EVENT "*2\r\n$4\r\npong\r\n$0\r\n\r\n",
+                   strlen(keys[2]), keys[2], strlen(keys[1]), keys[1]);
+    node_client_expect(&listener, heard);
     node_client_close(&listener);
 }
