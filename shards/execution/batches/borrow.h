@@ -6,7 +6,8 @@
  * logs itself. Nothing else happens on any of these cores meanwhile. So the command needs no lock
  * and no message, and is atomic.
  *
- * Where an answer or a lock must wait for a disk, nothing is borrowed.
+ * Where an answer or a lock must wait for a disk, nothing is borrowed. Nor is anything in a
+ * spread cluster with keyspace events.
  */
 #pragma once
 
