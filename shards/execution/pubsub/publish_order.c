@@ -5,7 +5,7 @@
 #include "shards/worker.h"
 
 #define COLLECTED_SIZE_MAX (8u << 20)
-#define PAUSE_NS 200000u /* after a round that has stopped at a watermark */
+#define PAUSE_NS 200000u
 
 /* The events of one command have one moment, and have arrived in their order. */
 static bool leg_is_before(const struct gf_publish_leg *a, const struct gf_publish_leg *b)
@@ -69,19 +69,27 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *round)
         order->size -= size_of(leg);
         gf_publish_leg_queue(worker, leg);
     }
-    if (leg)
-        gf_timer_start(worker->core, &order->pause, leg->sequence > order->sequence ? 0 : PAUSE_NS);
+    if (leg && leg->sequence > order->sequence)
+        gf_core_defer(worker->core, GF_PHASE_WORK, &order->begin);
+    else if (leg)
+        gf_timer_start(worker->core, &order->pause, PAUSE_NS);
 }
 
-static void round_begin(struct gf_timer *timer)
+static void round_begin(struct gf_op *op, int result)
 {
-    struct gf_publish_order *order = gf_container(timer, struct gf_publish_order, pause);
+    struct gf_publish_order *order = gf_container(op, struct gf_publish_order, begin);
     struct gf_worker *worker = gf_worker_of(gf_core_here());
 
+    (void)result; /* always GF_OK */
     order->sequence = worker->pubsub->sequence;
     order->round =
         (struct gf_fanout){.on_core = watermark_tell, .done = round_done, .may_visit = true};
     gf_fanout_start(worker, &order->round);
+}
+
+static void pause_fired(struct gf_timer *timer)
+{
+    round_begin(&gf_container(timer, struct gf_publish_order, pause)->begin, GF_OK);
 }
 
 static bool may_be_early(const struct gf_worker *worker)
@@ -100,8 +108,9 @@ bool gf_publish_order_takes(struct gf_worker *worker, struct gf_publish_leg *leg
     if (leg->publication->moment.step == 0 || !(order->first || may_be_early(worker)))
         return false;
     if (!order->first) {
-        order->pause.fired = round_begin;
-        gf_timer_start(worker->core, &order->pause, 0);
+        order->begin.done = round_begin;
+        order->pause.fired = pause_fired;
+        gf_core_defer(worker->core, GF_PHASE_WORK, &order->begin);
     }
     if (*last && leg_is_before(*last, leg)) /* as a rule, so the heap has one list for each core */
         (*last)->behind = leg;

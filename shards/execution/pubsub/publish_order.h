@@ -26,7 +26,8 @@ struct gf_worker;
 struct gf_publish_order {
     struct gf_publish_leg *first; /* a skew heap of sorted lists, by their first legs; or NULL */
     size_t size;                  /* bytes of their publications */
-    struct gf_timer pause;        /* before the next round */
+    struct gf_op begin;           /* of the next round ... */
+    struct gf_timer pause;        /* ... if the last one has stopped at a watermark */
     struct gf_fanout round;
     uint64_t sequence; /* of the last leg that arrived before it */
     struct gf_moment watermarks[GF_CORES_MAX];

@@ -156,16 +156,17 @@ Test(borrow, does_not_write_while_the_cores_have_different_limits)
     run_beside_sleeper("", "+OK\r\n");
 }
 
-/* The owner's event of an earlier change may still be in the ring. */
-Test(borrow, leaves_keyspace_events_to_the_owner)
+Test(borrow, goes_on_with_keyspace_events)
 {
     struct node_client listener;
 
     node_client_open(&listener, &node, 0);
     node_client_send(&listener, "CONFIG SET notify-keyspace-events KA\r\nPSUBSCRIBE *\r\n");
     node_client_expect(&listener, "+OK\r\n*3\r\n$10\r\npsubscribe\r\n$1\r\n*\r\n:1\r\n");
-    run_beside_sleeper("MSET %s a %s b\r\n", "");
-    node_client_expect(&client, "+OK\r\n");
-    cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 1);
+    run_beside_sleeper("MSET %s a %s b\r\n", "+OK\r\n");
+    cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 0);
+    node_turn_all(&node, 5);
+    node_client_read(&listener);
+    cr_assert(strstr(listener.in, near) && strstr(listener.in, near) < strstr(listener.in, far));
     node_client_close(&listener);
 }
