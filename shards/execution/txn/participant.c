@@ -159,9 +159,6 @@ static bool step_do(struct gf_worker *worker, struct gf_participant *p)
     case GF_STEP_BACK_OFF:
         p->has_refused = gf_participant_back_off(worker, p);
         break;
-    case GF_STEP_ABORT:
-        gf_participant_release(worker, p);
-        break;
     case GF_STEP_NONE:
         break;
     }

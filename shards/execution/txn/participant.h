@@ -35,7 +35,6 @@ enum gf_txn_step {
     GF_STEP_PREPARE,  /* log the staged changes, and wait for the disk                  */
     GF_STEP_RETRACT,  /* log that what it has prepared does not count; keep the keys    */
     GF_STEP_COMMIT,   /* log them unless it has prepared, and give back everything      */
-    GF_STEP_ABORT,    /* give back everything; nothing has run                          */
 };
 
 /* How a step ended. */

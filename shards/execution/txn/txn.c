@@ -204,11 +204,6 @@ void gf_txn_offer(struct gf_txn *txn, gf_txn_done *done)
     gf_txn_send_holders(txn, GF_STEP_OFFER, done);
 }
 
-void gf_txn_abort(struct gf_txn *txn, gf_txn_done *done)
-{
-    gf_txn_send_holders(txn, GF_STEP_ABORT, done);
-}
-
 enum gf_message_id gf_txn_verdict_message(enum gf_txn_verdict verdict)
 {
     GF_ASSERT(verdict != GF_TXN_GO);

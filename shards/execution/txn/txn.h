@@ -100,8 +100,5 @@ void gf_txn_prepare(struct gf_txn *txn, gf_txn_done *done);
  * aborted, and the commit logs only the kept changes. The keys stay locked. */
 void gf_txn_discard(struct gf_txn *txn, gf_txn_done *done);
 
-/* gf_txn_abort - give everything back. Nothing has been changed. */
-void gf_txn_abort(struct gf_txn *txn, gf_txn_done *done);
-
 /* gf_txn_verdict_message - the error for a verdict that ends a transaction. */
 enum gf_message_id gf_txn_verdict_message(enum gf_txn_verdict verdict);

@@ -77,7 +77,7 @@ static void locked(struct gf_txn *txn)
     bool lacks_some = false;
 
     if (txn->verdict != GF_TXN_GO) {
-        gf_txn_abort(txn, txn->done);
+        gf_txn_send_holders(txn, GF_STEP_COMMIT, txn->done); /* of nothing: they let go */
         return;
     }
     for (const struct gf_participant *p = txn->participants; p < end_of(txn); p++) {
