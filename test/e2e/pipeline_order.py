@@ -88,9 +88,20 @@ def noisy(name, count):
     return requests, names
 
 
-def heard_until_ping(subscriber):
+def events_until_ping(subscriber):
+    """Each is the end of its channel, and its message."""
     subscriber.send_raw(encode(("PING",)))
-    return [it[-1].decode() for it in iter(lambda: plain(subscriber.read()), [b"pong", b""])]
+    return [b" ".join((it[2].split(b":")[-1], it[3])).decode()
+            for it in iter(lambda: plain(subscriber.read()), [b"pong", b""])]
+
+
+def heard_until_ping(subscriber):
+    return [it.split()[1] for it in events_until_ping(subscriber)]
+
+
+def holding(key, count=1):
+    """Each BITOP keeps the key for many turns."""
+    return [("SETRANGE", key + "large", 50_000_000, "x")] + [("BITOP", "OR", key + "copy", key, key + "large")] * count
 
 
 class Events(unittest.TestCase):
@@ -121,7 +132,7 @@ class Events(unittest.TestCase):
 
     def start(self, events="EA", cores=4):
         node = self.enterContext(start_server("--notify-keyspace-events", events, "--gather-load", "no",
-                                              "--busy-reply-threshold", "600000", cores=cores))
+                                              "--durability", "none", "--enable-debug-command", "yes", cores=cores))
         subscriber = self.enterContext(node.client(60))
         subscriber.call("PSUBSCRIBE", "*")
         return node, subscriber
@@ -155,37 +166,56 @@ class Events(unittest.TestCase):
                 client.pipeline([*(("SET", f"{turn}:{i}", 1) for i in range(8)), ("PSUBSCRIBE", "*")])
                 self.assertEqual(heard_until_ping(client), [])
 
-    def start_long_script(self, node, key):
-        """It has its key when this returns, and writes it in the end."""
-        client = self.enterContext(node.client(120))
-        client.send_raw(encode(("EVAL", "redis.call('publish', 'begun', '') for i = 1, 3e7 do end "
-                                "return redis.call('append', KEYS[1], 1)", 1, key)))
-        return client
-
     def test_a_write_that_waits_keeps_its_turn(self):
         for cores in 1, 4:
-            with self.subTest(cores):
-                self.check_write_that_waits(*self.start("E$", cores))
+            node, subscriber = self.start("E$", cores)
+            with self.subTest(cores), node.client(60) as client:
+                client.pipeline([*holding("{k}"), ("SET", "a", 1), ("SET", "{k}", 1), ("MSET", "b", 1, "c", 1),
+                                 ("PUBLISH", "news", "d")])
+                self.assertEqual(heard_until_ping(subscriber), ["{k}large", "{k}copy", "a", "{k}", "b", "c", "d"])
 
-    def check_write_that_waits(self, node, subscriber):
-        self.start_long_script(node, "held")
-        subscriber.read()
+    def test_a_key_expires_before_a_write_that_waits_for_it(self):
+        node, subscriber = self.start("E$x")
         with node.client(60) as client:
-            client.pipeline([("SET", "a", 1), ("SET", "held", 1), ("MSET", "b", 1, "c", 1), ("PUBLISH", "news", "d")])
-        events = [plain(subscriber.read())[-2:] for _ in range(6)]
-        self.assertEqual([(channel.split(b":")[-1], key) for channel, key in events if key != b"a"], [
-            (b"append", b"held"), (b"set", b"held"), (b"set", b"b"), (b"set", b"c"), (b"news", b"d")])
+            client.pipeline([("DEBUG", "SET-ACTIVE-EXPIRE", 0), ("SET", "{k}", 1, "PX", 1)])
+            self.assertTrue(eventually(lambda: client.call("EXISTS", "{k}") == number(0), 60))
+            requests = [*holding("{k}", 250), ("SET", "{k}", 2)]
+            client.send_raw(b"".join(map(encode, requests)))
+            client.read()
+            self.enterContext(node.client(60)).call("DEBUG", "SET-ACTIVE-EXPIRE", 1)
+            self.assertEqual([client.read() for _ in requests[1:]][-1], OK)
+        self.assertEqual([it for it in events_until_ping(subscriber) if it.endswith("{k}")],
+                         ["set {k}", "expired {k}", "set {k}"])
+
+    def test_a_woken_move_follows_earlier_changes_of_its_destination(self):
+        node, subscriber = self.start("El")
+        self.enterContext(node.client(60)).send_raw(encode(("BLMOVE", "{k}", "{k}to", "LEFT", "LEFT", 0)))
+        with node.client(60) as client:
+            self.assertTrue(eventually(lambda: b"blocked_clients:1" in plain(client.call("INFO", "clients")), 60))
+            length = plain(client.pipeline([*holding("{k}"), ("RPUSH", "{k}", 1), ("RPUSH", "{k}to", 2)])[-1])
+        pushes = [it for it in events_until_ping(subscriber) if it.endswith("to")]
+        self.assertEqual((pushes.index("rpush {k}to") + 1, len(pushes)), (length, 2))
+
+    def test_a_script_that_keeps_writing_holds_no_message_back(self):
+        node, subscriber = self.start("E$")
+        script = "for i = 1, 3000 do redis.call('incr', KEYS[1]) for j = 1, 1e4 do end end"
+        for turn in range(4):  # its key's core differs
+            with node.client(120) as writer, node.client(120) as publisher:
+                writer.send_raw(encode(("EVAL", script, 1, f"count{turn}")))
+                subscriber.read()
+                publisher.call("PUBLISH", "news", "passes")
+                self.assertIn("news passes", events_until_ping(subscriber)[:2900])
+                writer.read()
+                events_until_ping(subscriber)
 
     def test_many_events_behind_a_write_that_waits_lose_no_subscriber(self):
         node, subscriber = self.start("E$")
-        self.start_long_script(node, "held")
+        self.enterContext(node.client(60)).send_raw(b"".join(map(encode, holding("{k}", 10))))
         subscriber.read()
-        self.enterContext(node.client(60)).send_raw(encode(("SET", "held", 1)))
         names = [f"{i}:" + "x" * 10_000 for i in range(2_000)]
         with node.client(60) as client:
             client.pipeline([("SET", name, 1) for name in names])
-        heard = (plain(subscriber.read())[-1].decode() for _ in range(len(names) + 2))
-        self.assertEqual([name for name in heard if name != "held"], names)
+        self.assertEqual([name for name in heard_until_ping(subscriber) if name != "{k}copy"], names)
 
 
 class OverNodes(unittest.TestCase):

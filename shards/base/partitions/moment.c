@@ -15,8 +15,8 @@ struct gf_moment gf_moment_next(struct gf_worker *worker)
     uint64_t step = moments->step;
 
     if (step == 0)
-        step = BEHIND_SET +
-               (moments->are_used ? atomic_fetch_add(counter, 1) + 1 : atomic_load(counter));
+        step = BEHIND_SET + GF_MOMENT_STRIDE * (moments->are_used ? atomic_fetch_add(counter, 1) + 1
+                                                                  : atomic_load(counter));
     return (struct gf_moment){.number = gf_multicast_position(worker->core), .step = step};
 }
 

@@ -1,7 +1,8 @@
 /* A *moment* says where in the node's order something takes effect. It is no time of a clock.
  *
- * A row has the number of its set (core/multicast.h), and its index in that set. All else comes
- * behind the last set that its core has run, in the order of a counter that the cores share.
+ * A row has the number of its set (core/multicast.h), and a step that rises within that set. Riders
+ * follow the rows. All else comes behind the last set that its core has run, in the order of a
+ * counter that the cores share.
  *
  * A command that waits in a queue is *late*. It keeps the moment at which it has joined the queue.
  */
@@ -13,6 +14,8 @@
 #include "core/list.h"
 
 struct gf_worker;
+
+#define GF_MOMENT_STRIDE 2u /* between two steps, there is one for the clients that a job serves */
 
 /* Zeroed: none. */
 struct gf_moment {

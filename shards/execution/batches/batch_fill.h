@@ -106,7 +106,7 @@ gf_batched_begin(struct gf_core_batch *batch, const struct gf_caller *caller,
                                       .offset = (uint32_t)batch->commands.size};
     batched->command = command->row;
     batched->caller = *caller;
-    batched->step = ++gf_batch_set_of(batch)->steps_count;
+    batched->step = gf_batch_set_of(batch)->last_step += GF_MOMENT_STRIDE;
     return batched;
 }
 

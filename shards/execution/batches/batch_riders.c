@@ -20,7 +20,7 @@ static void rider_add(struct gf_batching *batching, uint16_t core, struct gf_rid
 
     gf_batch_set_open(batching);
     batch = gf_batch_of(batching, core);
-    rider.step = BEHIND_ROWS + ++batching->set->steps_count;
+    rider.step = BEHIND_ROWS + (batching->set->last_step += GF_MOMENT_STRIDE);
     rider.keys_first = (uint32_t)(batch->rider_hashes.size / sizeof(*hashes));
     gf_buf_add(&batch->riders, (struct gf_bytes){(const char *)&rider, sizeof(rider)});
     if (rider.keys_count > 0)

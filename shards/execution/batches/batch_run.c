@@ -525,7 +525,7 @@ void gf_batch_run(struct gf_core *core, struct gf_multicast_part *part)
     struct gf_worker *worker = gf_worker_of(core);
 
     gf_timing_begin(worker, &(struct gf_timing_span){0});
-    worker->events.moments.step = 1;
+    worker->events.moments.step = 1; /* before its first row */
     if (batch->count > 0)
         rows_run(worker, batch);
     if (batch->riders_count > 0)

@@ -71,7 +71,7 @@ struct gf_rider {
 
 /* The commands for one owner. If some of its results are early, it comes home twice: at once for
  * the others, and later as a message. That leaves when the disk has all that they speak of, and
- * travels behind their keyspace events. */
+ * in a spread cluster behind their keyspace events. */
 struct gf_core_batch {
     struct gf_message message;     /* first */
     struct gf_multicast_part part; /* its weight is the number of keys */
@@ -124,7 +124,7 @@ struct gf_batch_set {
     struct gf_buf slots;   /* union gf_batch_slot */
     uint32_t away_count;   /* batches that are not back, or are early; and queued rows */
     uint32_t keys_count;   /* of closed spans */
-    uint32_t steps_count;  /* rows and riders */
+    uint32_t last_step;    /* of its rows and riders */
     struct gf_buf sharers; /* uint64_t: clients whose commands are to share a commit */
     size_t requests_size;  /* bytes that the clients have sent */
     _Atomic(const struct gf_buf *) turned_back; /* gf_batch_verdict; NULL: it is not decided yet */

@@ -14,7 +14,8 @@
  * transaction's participant. It takes its place like a row.
  *
  * No row waits for an open transaction. If one meets an intent (partitions/intent.h), all that its
- * client has in the set is *turned back*, and runs as jobs. So it is if that must share a commit.
+ * client has in the set is *turned back*, and runs as jobs. So are commands that must share a
+ * commit.
  *
  * With `sync`, a reply waits at home until the owner's log has the changes that it speaks of
  * (log/durable.h). One position of the log holds for all such replies of a batch.
@@ -76,8 +77,8 @@ bool gf_batching_add_participants(struct gf_worker *worker, struct gf_participan
 bool gf_batching_is_filling(const struct gf_worker *worker);
 bool gf_batching_tie_span(struct gf_worker *worker);
 
-/* gf_batching_share_commit - the same by turning back all that the connection has in the open set,
- * and adds to it. false: it has other requests under way. */
+/* gf_batching_share_commit - the same without an epoch: the connection's commands in the open set,
+ * later ones too, will be turned back. false: its earlier writes are not all in that set. */
 bool gf_batching_share_commit(const struct gf_conn *conn);
 
 /* gf_batching_takes_exec - it watches no key, and each of its commands can be rows.

@@ -43,7 +43,7 @@ struct gf_worker *gf_borrow_take(struct gf_worker *worker, uint16_t id);
 void gf_borrow_give_back(struct gf_worker *worker);
 
 /* gf_borrow_is_on - commands may run as the owners of their keys: the connections are gathered, and
- * no answer waits for another core's disk or keyspace events. */
+ * no answer waits for another core's disk, or for its events to other nodes. */
 bool gf_borrow_is_on(const struct gf_worker *worker);
 
 /* gf_borrow_begin - with true, the plan's partitions are here until gf_borrow_end. Otherwise

@@ -72,17 +72,6 @@ static bool is_exempt(const struct gf_conn *conn)
            (conn->attention & GF_ATTENTION_SOURCE);
 }
 
-bool gf_order_events_are_heard(const struct gf_worker *worker)
-{
-    bool is_heard = worker->layout.splits_keys;
-
-    if (!worker->audience.wants_command_events)
-        return false;
-    for (uint16_t core = 0; core < worker->core->count && !is_heard; core++)
-        is_heard = atomic_load(&worker->server->workers[core].audience.subscriptions[0]) > 0;
-    return is_heard;
-}
-
 /* A crash could keep a write without an earlier one of another core, although both were
  * promised. */
 static bool logs_need_order(const struct gf_worker *worker)
@@ -220,6 +209,7 @@ static void marker_add(struct gf_conn *conn)
     gf_request_line_up(request);
     gf_order_note(&conn->order, NULL, 0);
     conn->order.is_loose = true;
+    conn->order.first_serial = 0; /* no job would wait for that write */
     gf_request_run_here(conn->worker, request);
 }
 

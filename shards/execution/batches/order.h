@@ -58,6 +58,3 @@ void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead);
  * noted. gf_order_note - later commands may have to wait for this one. */
 bool gf_order_join(struct gf_conn *conn, const struct gf_ahead *ahead);
 void gf_order_note(struct gf_conn_order *order, const struct gf_command *command, uint64_t hash);
-
-/* gf_order_events_are_heard - somebody may get an event of a command. */
-bool gf_order_events_are_heard(const struct gf_worker *worker);

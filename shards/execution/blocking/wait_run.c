@@ -236,11 +236,15 @@ static bool all_may_pass_locks(const struct gf_worker *worker, const struct gf_w
 void gf_waiter_run_all(struct gf_worker *worker, struct gf_wait_place *place)
 {
     struct gf_waiter *waiter = place->waiter;
+    struct gf_moment outer = worker->events.moments.kept;
     struct gf_request *request;
     struct gf_plan plan;
 
     if (atomic_load(&waiter->ticket) & GF_TICKET_CLOSED)
         return;
+    /* A late push may have woken it, and later rows may have changed its other keys. */
+    if (!gf_locks_has_placed(&worker->locks, place->partition, &place->hash))
+        (void)gf_moment_keep(worker, (struct gf_moment){0});
     request = stand_in_create(worker, &waiter->places[0], GF_WAIT_RUN);
     gf_plan_init(&plan, worker, waiter->command);
     (void)gf_plan_keys(&plan, waiter->words, waiter->words_count);
@@ -257,6 +261,7 @@ void gf_waiter_run_all(struct gf_worker *worker, struct gf_wait_place *place)
             gf_request_arrive(worker, request);
     }
     gf_plan_deinit(&plan);
+    (void)gf_moment_keep(worker, outer);
 }
 
 /* Returns whether its home has to set the timer. A lazy waiter keeps one that fires soon enough. */

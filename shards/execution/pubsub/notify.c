@@ -7,8 +7,11 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/text.h"
+#include "modules/keyspace/heap.h"
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/server.h"
+#include "shards/storage/hints/departure.h"
+#include "shards/storage/log/upkeep.h"
 #include "shards/worker.h"
 
 static void publish(struct gf_notify *notify, const char *kind, const struct gf_event *event,
@@ -57,6 +60,20 @@ void gf_notify_deinit(struct gf_worker *worker)
     worker->notify = NULL;
 }
 
+/* A late command's events would come before the expiry of its key. */
+static bool key_stays(const struct gf_keyspace *keyspace, const struct gf_object *object,
+                      uint32_t class)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_bytes key = gf_object_key(object);
+
+    if (class == GF_EVENT_EXPIRED && !gf_locks_idle(&worker->locks) && !gf_worker_follows(worker) &&
+        !gf_locks_free_key(&worker->locks, gf_router_partition(&worker->server->router, key),
+                           gf_keyspace_hash(worker->server->hash_seed, key)))
+        return true;
+    return worker->destinations && gf_departure_keeps(keyspace, object, class);
+}
+
 void gf_notify_apply(struct gf_worker *worker)
 {
     struct gf_notify *notify = worker->notify;
@@ -68,6 +85,8 @@ void gf_notify_apply(struct gf_worker *worker)
                    (notify->flags & both) != 0 ? notify->flags & ~both : 0);
     worker->audience.sends_events_away = notify->sink.wanted != 0 && worker->layout.splits_keys;
     worker->events.moments.are_used = notify->sink.wanted != 0 && !worker->layout.splits_keys;
+    if (worker->events.moments.are_used)
+        worker->heap->keeps = key_stays;
     worker->audience.wants_command_events =
         (notify->sink.wanted & ~(uint32_t)(GF_EVENT_EXPIRED | GF_EVENT_EVICTED)) != 0;
 }

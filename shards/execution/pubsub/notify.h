@@ -30,7 +30,7 @@ struct gf_notify {
 void gf_notify_init(struct gf_worker *worker);
 void gf_notify_deinit(struct gf_worker *worker);
 
-/* gf_notify_apply - the setting may have changed. */
+/* gf_notify_apply - the setting may have changed. It follows gf_hints_apply_settings. */
 void gf_notify_apply(struct gf_worker *worker);
 
 /* gf_notify_is_hidden - the message is a notification about a key that is not this user's. */

@@ -365,8 +365,8 @@ bool gf_publish_has_heard_all(struct gf_conn *conn)
     const struct gf_bytes words[] = {GF_BYTES(""), GF_BYTES(""), GF_BYTES("")};
     struct gf_worker *worker = conn->worker;
 
-    if (conn->subscriber->has_waited || !worker->events.moments.are_used ||
-        (conn->attention & GF_ATTENTION_SENTINEL)) {
+    if (conn->subscriber->has_waited || (conn->attention & GF_ATTENTION_SENTINEL) ||
+        !(worker->events.moments.are_used || worker->pubsub->deliveries.order.first)) {
         conn->subscriber->has_waited = false;
         return true;
     }
@@ -424,7 +424,8 @@ static void publication_postpone(struct gf_conn *conn, struct gf_publication *pu
     struct gf_worker *worker = conn->worker;
     uint16_t core = worker->core->count > 1 ? GF_EVERY_CORE : worker->core->id;
     struct gf_publication *copy =
-        gf_publication_create(worker, publication->kind, core, publication->size);
+        (gf_embargo_is_on(worker) ? gf_publication_create : publication_create)(
+            worker, publication->kind, core, publication->size);
 
     publication->only_counts = true;
     if (!copy) {

@@ -164,6 +164,18 @@ static void close_subscribers(struct gf_worker *worker)
     }
 }
 
+/* A fenced message also reaches those who subscribe during its turns at the fence. */
+static bool is_too_new(const struct gf_worker *worker, const struct gf_subscription *subscription,
+                       const struct gf_publish_leg *leg)
+{
+    const struct gf_publication *publication = leg->publication;
+
+    if (publication->key_owner != GF_ALL_CORES && worker->events.moments.are_used)
+        return gf_moment_is_before(publication->moment, subscription->moment);
+    return publication->fenced ? subscription->turn > leg->due_turn
+                               : subscription->since >= leg->sequence;
+}
+
 /* The first leg's message to all of its subscribers here, or as many as the budget allows. Returns
  * whether that was all. */
 static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, uint32_t *budget)
@@ -171,8 +183,8 @@ static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, u
     struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
     const struct gf_publication *publication = leg->publication;
     uint32_t cost = 1 + (uint32_t)(publication->message.size / COPY_COST_SIZE);
-    bool is_event = publication->key_owner != GF_ALL_CORES;
-    bool foreign_key = is_event && publication->key_owner != worker->core->id;
+    bool foreign_key =
+        publication->key_owner != GF_ALL_CORES && publication->key_owner != worker->core->id;
 
     if (!deliveries->begun)
         cursor_begin(worker);
@@ -187,9 +199,7 @@ static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, u
             return false;
         gf_deliveries_pass(worker, subscription);
         *budget -= *budget < cost ? *budget : cost;
-        if (subscription->since >= leg->sequence ||
-            (is_event && worker->events.moments.are_used &&
-             gf_moment_is_before(publication->moment, subscription->moment)))
+        if (is_too_new(worker, subscription, leg))
             continue;
         if (foreign_key && gf_conn_sees_one_core(subscription->conn))
             continue;
@@ -257,8 +267,6 @@ static void fence_release(struct gf_worker *worker)
 
         if (leg->due_turn > worker->core->turns)
             return;
-        if (leg->publication->fenced)
-            leg->sequence = ++pubsub->sequence; /* subscriptions made meanwhile count */
         gf_list_remove(link);
         gf_list_push_back(&pubsub->deliveries.queue, link);
     }

@@ -7,7 +7,7 @@
 #define COLLECTED_SIZE_MAX (8u << 20)
 #define PAUSE_NS 200000u
 
-/* The events of one command have one moment, and have arrived in their order. */
+/* Legs of one moment come from one core, and so have arrived in their order. */
 static bool leg_is_before(const struct gf_publish_leg *a, const struct gf_publish_leg *b)
 {
     struct gf_moment ours = a->publication->moment, theirs = b->publication->moment;
@@ -50,19 +50,28 @@ static void watermark_tell(struct gf_worker *worker, struct gf_fanout *round)
         round->legs[worker->core->id].settle.position = gf_durable_seen(worker);
 }
 
+/* Nothing before `reached` is missing. That lets a job's later events pass as they come. */
+static bool is_due(const struct gf_publish_order *order, struct gf_moment reached,
+                   struct gf_moment watermark)
+{
+    struct gf_moment moment = order->first->publication->moment;
+
+    return order->size > COLLECTED_SIZE_MAX || !gf_moment_is_before(reached, moment) ||
+           (order->first->sequence <= order->sequence && !gf_moment_is_before(watermark, moment));
+}
+
 static void round_done(struct gf_worker *worker, struct gf_fanout *round)
 {
     struct gf_publish_order *order = gf_container(round, struct gf_publish_order, round);
-    struct gf_moment watermark = order->watermarks[0];
+    struct gf_moment watermark = order->watermarks[0], reached = {0};
     struct gf_publish_leg *leg;
 
     for (uint16_t core = 1; core < worker->core->count; core++) {
         if (gf_moment_is_before(order->watermarks[core], watermark))
             watermark = order->watermarks[core];
     }
-    while ((leg = order->first) && leg->sequence <= order->sequence &&
-           (!gf_moment_is_before(watermark, leg->publication->moment) ||
-            order->size > COLLECTED_SIZE_MAX)) {
+    while ((leg = order->first) && is_due(order, reached, watermark)) {
+        reached = leg->publication->moment;
         order->first = heaps_join(heaps_join(leg->later[0], leg->later[1]), leg->behind);
         if (order->last[leg->message.home] == leg)
             order->last[leg->message.home] = NULL;

@@ -7,7 +7,7 @@
  *
  * So a row that waits delays all later messages. Only clients that hold no key wait for those.
  *
- * Bounded: beyond 8 MB of collected messages, watermarks are ignored.
+ * Bounded: beyond 8 MB of collected messages, the earliest ones do not wait any longer.
  */
 #pragma once
 

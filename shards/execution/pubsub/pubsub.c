@@ -183,6 +183,7 @@ bool gf_pubsub_subscribe(struct gf_conn *conn, enum gf_subscription_kind kind, s
     subscription->channel = channel;
     subscription->conn = conn;
     subscription->since = worker->pubsub->sequence;
+    subscription->turn = worker->core->turns;
     subscription->moment = gf_moment_next(worker);
     gf_name_table_add(&worker->pubsub->pairs, &subscription->named, pair_hash(conn, channel));
     gf_list_push_back(&channel->subscriptions, &subscription->channel_link);

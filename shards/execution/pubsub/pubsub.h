@@ -50,14 +50,15 @@ struct gf_subscription {
     struct gf_channel *channel;
     struct gf_conn *conn;
     uint64_t since;          /* pubsub->sequence when it was made: later messages reach it */
-    struct gf_moment moment; /* ... unless they are events of earlier commands */
+    uint64_t turn;           /* of its core then, for fenced messages */
+    struct gf_moment moment; /* ... and for events */
 };
 
 /* What a connection is subscribed to. */
 struct gf_subscriber {
     struct gf_list subscriptions[GF_SUBSCRIPTION_KINDS];
     uint32_t counts[GF_SUBSCRIPTION_KINDS];
-    bool has_waited; /* its next command has, for earlier messages */
+    bool has_waited; /* its next command need not wait for earlier messages again */
 };
 
 /* Invariants (gf_pubsub_check walks them):

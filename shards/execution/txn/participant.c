@@ -179,9 +179,10 @@ static bool step_begin(struct gf_worker *worker, struct gf_participant *p)
 void gf_participant_arrive(struct gf_worker *worker, struct gf_message *message)
 {
     struct gf_participant *p = gf_container(message, struct gf_participant, message);
-    struct gf_moment outer =
-        gf_moment_keep(worker, p->terms->moment); /* for those whom it serves */
+    struct gf_moment outer, served = p->terms->moment;
 
+    served.step += served.step != 0;
+    outer = gf_moment_keep(worker, served);
     step_end(worker, p, step_begin(worker, p));
     (void)gf_moment_keep(worker, outer);
 }
