@@ -29,6 +29,7 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
                  {"counts", &kind->counts},
                  {"splits", &kind->splits},
                  {"pairs", &kind->pairs},
+                 {"jams", &kind->jams},
                  {"keeps", &kind->keeps},
                  {"late", &kind->late},
                  {"crashes", &kind->crashes},
@@ -130,6 +131,15 @@ static void splits_settle(struct sim_kind *kind, struct gf_settings *settings)
     }
 }
 
+/* A flood comes faster than it is served. A stop would run all of it, which takes too long on a
+ * machine that stalls. */
+static void jams_settle(struct sim_world *world)
+{
+    world->climate.piece_max = 16384;
+    world->climate.is_wide = true;
+    world->kind.stops = false;
+}
+
 /* Nothing may be refused or evicted. */
 static void pairs_settle(struct sim_world *world, struct gf_settings *settings)
 {
@@ -163,6 +173,7 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         users_settle(kind, settings);
     if (kind->notifies)
         notifies_settle(kind, settings);
+    kind->pairs = kind->pairs || kind->jams;
     if (kind->pairs)
         pairs_settle(world, settings);
     if (kind->splits)
@@ -186,6 +197,8 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         world->climate.piece_max = 1500;
         world->climate.window_max = 16384;
     }
+    if (kind->jams)
+        jams_settle(world);
     if (kind->rewrites)
         rewrites_settle(world, settings);
     if (!kind->slices)
@@ -219,7 +232,7 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
              kind->sets_clock ? " sets-clock" : "",
              kind->evicts_all ? " evicts-all"
              : kind->evicts   ? " evicts"
@@ -233,5 +246,5 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
              kind->pieces ? " pieces" : "", kind->tls ? " tls" : "", kind->users ? " users" : "",
              kind->pushes ? " pushes" : "", kind->counts ? " counts" : "",
              kind->splits ? " splits" : "", kind->pairs ? " pairs" : "", kind->cold ? " cold" : "",
-             kind->notifies ? " notifies" : "");
+             kind->notifies ? " notifies" : "", kind->jams ? " jams" : "");
 }

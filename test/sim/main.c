@@ -7,7 +7,8 @@
  *   sim --kind KIND ...                   every run does that, too, and the same again: sets-clock,
  *                                         evicts, monitors, speaks3, operates, stops, listens,
  *                                         slices, waits, keeps, late, crashes, fills, rewrites,
- *                                         scripts, pieces, tls, users, cold, defrag, notifies
+ *                                         scripts, pieces, tls, users, cold, defrag, notifies,
+ *                                         pushes, counts, splits, pairs, jams
  *   sim --cold ...                        --kind cold, as in the other simulators
  *
  * A run that fails says why and how to repeat it, and ends the process by SIGABRT.
@@ -40,6 +41,7 @@
 #include "support/seeds.h"
 
 #define BACK_OFF_ONE_IN 40 /* steps */
+#define TIDY_ONE_IN 20     /* steps */
 #define STEPS_DEFAULT 60000
 #define KINDS_MAX 5                  /* that are asked for */
 #define CLOCK_BEHIND_NS (60 * SIM_S) /* then steps_until_quiet sets the clock */
@@ -272,6 +274,13 @@ static void rights_end(struct sim_node *node, struct sim_rights *rights)
     sim_rights_stop(rights);
 }
 
+static void jams_follow(struct sim_node *node)
+{
+    sim_node_check_windows(node);
+    if (sim_one_in(node->world, TIDY_ONE_IN))
+        sim_node_tidy(node);
+}
+
 /* The clients play, and faults strike. Returns the number of crashes. */
 static uint32_t run_steps(struct sim_workload *workload, struct gf_settings *settings,
                           uint64_t count)
@@ -301,6 +310,8 @@ static uint32_t run_steps(struct sim_workload *workload, struct gf_settings *set
             sim_rewrites_follow(node);
         if (!outages.down && sim_one_in(world, BACK_OFF_ONE_IN))
             sim_node_back_off(node);
+        if (world->kind.jams && !outages.down)
+            jams_follow(node);
         sim_fill_follow(&fill);
     }
     if (world->kind.users)

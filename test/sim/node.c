@@ -14,6 +14,7 @@
 #include "shards/shutdown.h"
 #include "shards/storage/memory/background.h"
 #include "shards/worker.h"
+#include "sim/client.h"
 #include "sim/driver_sim.h"
 #include "sim/stubs.h"
 
@@ -375,4 +376,35 @@ void sim_node_back_off(struct sim_node *node)
     node->world->running = NULL;
     sim_task_wake(&node->tasks[core]);
     gf_core_enter(NULL);
+}
+
+void sim_node_tidy(struct sim_node *node)
+{
+    uint64_t core = sim_below(node->world, node->server.cores_count);
+
+    if (node->tasks[core].state == SIM_TASK_ENDED)
+        return;
+    gf_core_enter(&node->server.cores[core]);
+    gf_background_poke(&node->server.workers[core]);
+    sim_task_wake(&node->tasks[core]);
+    gf_core_enter(NULL);
+}
+
+/* The last command that fits may bring all its keys. */
+void sim_node_check_windows(const struct sim_node *node)
+{
+    const uint32_t limit = GF_CONN_REQUESTS_MAX + SIM_WORDS_MAX;
+
+    for (uint16_t core = 0; core < node->server.cores_count; core++) {
+        const struct gf_list *conns = &node->server.workers[core].conns;
+
+        for (struct gf_link *link = gf_list_peek_front(conns); link;
+             link = gf_list_next(conns, link)) {
+            const struct gf_conn *conn = gf_container(link, struct gf_conn, link);
+
+            if (conn->batched_count > limit || conn->requests_count > limit)
+                sim_fail(node->world, "a connection has too much under way: %u keys, %u requests",
+                         conn->batched_count, conn->requests_count);
+        }
+    }
 }

@@ -76,6 +76,12 @@ bool sim_node_keeps_limit(struct sim_node *node);
  * a script needed their keys. No client may notice. */
 void sim_node_back_off(struct sim_node *node);
 
+/* sim_node_tidy - one core begins a round of its background work, as it does at a tick. */
+void sim_node_tidy(struct sim_node *node);
+
+/* sim_node_check_windows - no connection has more keys or requests under way than it may. */
+void sim_node_check_windows(const struct sim_node *node);
+
 /* sim_node_stop - as on SIGTERM: says so; the cores end after some steps. */
 void sim_node_stop(struct sim_node *node);
 bool sim_node_is_stopping(const struct sim_node *node);

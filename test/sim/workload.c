@@ -167,7 +167,7 @@ static void player_connect(struct sim_player *player)
         port = SIM_TLS_PORT;
     /* On a core's port DBSIZE, KEYS and events are about a part of the keys: nobody checks that. */
     if (server->core_ports_first != 0 && !solid && player->manner != SIM_OPERATOR &&
-        !world->kind.notifies && sim_one_in(world, 8)) {
+        !world->kind.notifies && !world->kind.jams && sim_one_in(world, 8)) {
         one_core = true;
         port = (uint16_t)(server->core_ports_first + sim_below(world, server->cores_count));
     }

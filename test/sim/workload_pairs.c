@@ -2,11 +2,17 @@
 #include "sim/workload_pairs.h"
 
 #include "core/alloc.h"
+#include "shards/execution/clients/conn.h"
 
 #define PAIRS 3
 #define LADDERS 2
 #define BITS 64
 #define LIFE_MAX_MS 3
+#define FLUSHED_DB 2 /* and the next one; nobody else uses them */
+#define FLUSHED_STEPS_MAX 4
+#define JAM_COMMANDS_MAX 24
+#define FLOOD_ONE_IN 200
+#define FLOOD_COMMANDS (2 * GF_CONN_REQUESTS_MAX)
 
 typedef bool check(const struct sim_reply *reply);
 
@@ -160,6 +166,102 @@ static void pair_copy(const struct turn *turn)
     send_checked(turn, &command, NULL, NULL);
 }
 
+/* The next command runs on one key long before it does on the other. */
+static void pair_jam(const struct turn *turn)
+{
+    uint32_t side = (uint32_t)sim_below(turn->world, 2);
+
+    for (uint64_t left = sim_size(turn->world, JAM_COMMANDS_MAX); left > 0; left--)
+        send_on_key(turn, "BITCOUNT", side, -1);
+}
+
+static void pair_play(const struct turn *turn)
+{
+    if (turn->world->kind.jams && sim_one_in(turn->world, 2))
+        pair_jam(turn);
+    if (turn->world->kind.roams && sim_one_in(turn->world, 3))
+        script_read(turn, halves_are_alike, "a pair is torn in a script");
+    else if (sim_one_in(turn->world, 8))
+        pair_copy(turn);
+    else if (sim_one_in(turn->world, 2))
+        pair_exec(turn);
+    else
+        pair_split(turn);
+}
+
+/* ---- jams ------------------------------------------------------------------------------------ */
+
+static bool has_both_or_none(const struct sim_reply *reply)
+{
+    return reply->kind == SIM_REPLY_ARRAY && reply->elements_count % 2 == 0;
+}
+
+static void pair_list(const struct turn *turn)
+{
+    static const char complaint[] = "a pair is torn in KEYS";
+    bool is_in_exec = sim_one_in(turn->world, 2);
+    struct sim_command command = {0}, exec = {0};
+
+    if (is_in_exec)
+        send_word(turn, "MULTI", NULL);
+    sim_command_print(&command, "KEYS");
+    sim_command_print(&command, "%s:*", turn->kind);
+    send_checked(turn, &command, is_in_exec ? NULL : has_both_or_none, complaint);
+    if (!is_in_exec)
+        return;
+    sim_command_print(&exec, "EXEC");
+    send_checked(turn, &exec, has_both_or_none, complaint);
+}
+
+static void database_select(const struct turn *turn, int db)
+{
+    struct sim_command command = {0};
+
+    sim_command_print(&command, "SELECT");
+    sim_command_print(&command, "%d", db);
+    send_checked(turn, &command, NULL, NULL);
+}
+
+/* All pairs of the database go, or are exchanged for others. */
+static void database_replace(const struct turn *turn)
+{
+    bool is_in_exec = sim_one_in(turn->world, 3), swaps = sim_one_in(turn->world, 2);
+    struct sim_command command = {0};
+
+    if (is_in_exec)
+        send_word(turn, "MULTI", NULL);
+    sim_command_print(&command, swaps ? "SWAPDB" : "FLUSHDB");
+    for (int i = 0; swaps && i < 2; i++)
+        sim_command_print(&command, "%d", FLUSHED_DB + i);
+    send_checked(turn, &command, NULL, NULL);
+    if (is_in_exec)
+        send_word(turn, "EXEC", NULL);
+}
+
+static void flushed_play(const struct turn *turn)
+{
+    database_select(turn, FLUSHED_DB);
+    for (uint64_t left = sim_size(turn->world, FLUSHED_STEPS_MAX); left > 0; left--) {
+        if (sim_one_in(turn->world, 8))
+            database_replace(turn);
+        else if (sim_one_in(turn->world, 4))
+            pair_list(turn);
+        else
+            pair_play(turn);
+    }
+    database_select(turn, 0);
+}
+
+/* Each takes a turn of its core, so they come faster than they end. */
+static void key_flood(const struct turn *turn)
+{
+    const struct turn hot = {turn->world, turn->client, "hot", turn->index};
+
+    send_on_key(&hot, "INCR", 0, -1); /* BITCOUNT of a missing key does not pause */
+    for (uint32_t i = 0; i < FLOOD_COMMANDS; i++)
+        send_on_key(&hot, "BITCOUNT", 0, -1);
+}
+
 /* ---- ladders --------------------------------------------------------------------------------- */
 
 static bool is_in_order(const struct sim_reply *reply)
@@ -201,12 +303,10 @@ void sim_pairs_play(struct sim_world *world, struct sim_client *client)
 
     if (is_ladder)
         ladder_play(&turn);
-    else if (world->kind.roams && sim_one_in(world, 3))
-        script_read(&turn, halves_are_alike, "a pair is torn in a script");
-    else if (sim_one_in(world, 8))
-        pair_copy(&turn);
-    else if (sim_one_in(world, 2))
-        pair_exec(&turn);
+    else if (world->kind.jams && sim_one_in(world, FLOOD_ONE_IN))
+        key_flood(&turn);
+    else if (world->kind.jams && sim_one_in(world, 2))
+        flushed_play(&turn);
     else
-        pair_split(&turn);
+        pair_play(&turn);
 }

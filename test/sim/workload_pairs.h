@@ -5,6 +5,9 @@
  *            Every EXEC, MGET and script finds them equal, also after a crash
  *   ladders  a pipeline adds to one counter and then to another. Nobody finds the second one
  *            ahead; with `pipeline-order strict`, not after a crash either
+ *
+ * The kind "jams" adds pairs in a database that is flushed, swapped and listed by KEYS. Now and
+ * then a client floods one key with more commands than a connection may have under way.
  */
 #pragma once
 
