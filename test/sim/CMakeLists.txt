@@ -9,7 +9,8 @@ add_library(sim_world OBJECT world.c clock.c kind.c network.c disk.c driver_sim.
             driver_sim_file.c driver_sim_host.c fill.c node.c reply.c client.c
             history.c snapshots.c watch.c listen.c roster.c model.c model_apply.c model_volatile.c model_evict.c
             model_scan.c workload.c workload_shared.c workload_deals.c
-            workload_ledgers.c workload_pairs.c workload_recover.c kept.c outage.c rewrite.c script.c twins.c
+            workload_ledgers.c workload_pairs.c workload_victims.c workload_recover.c
+            kept.c outage.c rewrite.c script.c twins.c
             driver_sim_input.c driver_sim_task.c tls.c rights.c cold_disk.c stubs.c)
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/test)
 target_link_libraries(sim_world PUBLIC gf_shards OpenSSL::SSL)
@@ -46,6 +47,7 @@ sim_test(sim_pairs         1..40    2..4     --kind pairs)
 sim_test(sim_pairs_late    41..70   42..42   --kind pairs --kind crashes)
 sim_test(sim_jams          1..30    2..3     --kind jams)
 sim_test(sim_jams_late     31..45   32..32   --kind jams --kind crashes)
+sim_test(sim_victims       1..20    1..2     --kind victims)
 sim_test(sim_pushes        1..12    1..2     --kind pushes)
 sim_test(sim_pushes_sync   13..18   4..4     --kind pushes --kind keeps)
 sim_test(sim_pushes_crash  1..12    1..1     --kind pushes --kind crashes)
@@ -275,6 +277,7 @@ sim_plant(plants/passed_flush.c 200 "a pair is torn" --kind jams)
 sim_plant(plants/hasty_listing.c 400 "a pair is torn in KEYS" --kind jams)
 sim_plant(plants/hasty_expiry.c 200 "a pair is torn" --kind jams)
 sim_plant(plants/endless_window.c 60 "too much under way" --kind jams)
+sim_plant(plants/hasty_eviction.c 60 "evicted within an EXEC" --kind victims)
 set(out_of_order "a pair is torn|not kept its order|does not come to an end")
 sim_plant(plants/blind_set.c 200 ${out_of_order} --kind pairs)
 sim_plant(plants/silent_script.c 200 ${out_of_order} --kind pairs)

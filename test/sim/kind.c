@@ -30,6 +30,7 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
                  {"splits", &kind->splits},
                  {"pairs", &kind->pairs},
                  {"jams", &kind->jams},
+                 {"victims", &kind->victims},
                  {"keeps", &kind->keeps},
                  {"late", &kind->late},
                  {"crashes", &kind->crashes},
@@ -140,6 +141,13 @@ static void jams_settle(struct sim_world *world)
     world->kind.stops = false;
 }
 
+/* Shared keys are played only if just those with a time to live may go. */
+static void victims_settle(struct sim_kind *kind)
+{
+    kind->splits = kind->evicts = true;
+    kind->evicts_all = false;
+}
+
 /* Nothing may be refused or evicted. */
 static void pairs_settle(struct sim_world *world, struct gf_settings *settings)
 {
@@ -173,6 +181,8 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         users_settle(kind, settings);
     if (kind->notifies)
         notifies_settle(kind, settings);
+    if (kind->victims)
+        victims_settle(kind);
     kind->pairs = kind->pairs || kind->jams;
     if (kind->pairs)
         pairs_settle(world, settings);
@@ -232,7 +242,7 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
              kind->sets_clock ? " sets-clock" : "",
              kind->evicts_all ? " evicts-all"
              : kind->evicts   ? " evicts"
@@ -246,5 +256,6 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
              kind->pieces ? " pieces" : "", kind->tls ? " tls" : "", kind->users ? " users" : "",
              kind->pushes ? " pushes" : "", kind->counts ? " counts" : "",
              kind->splits ? " splits" : "", kind->pairs ? " pairs" : "", kind->cold ? " cold" : "",
-             kind->notifies ? " notifies" : "", kind->jams ? " jams" : "");
+             kind->notifies ? " notifies" : "", kind->jams ? " jams" : "",
+             kind->victims ? " victims" : "");
 }

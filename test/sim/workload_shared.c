@@ -10,6 +10,7 @@
 #include "sim/script.h"
 #include "sim/workload_ledgers.h"
 #include "sim/workload_pairs.h"
+#include "sim/workload_victims.h"
 
 #define RACE_KEYS 3
 #define RACE_TRIES 12 /* then the next race opens */
@@ -483,6 +484,10 @@ void sim_shared_play(struct sim_shared *shared, struct sim_client *client)
         lot = sim_one_in(shared->world, 4) ? 12 + lot % 2 : 11;
     if (shared->world->kind.pairs && !sim_one_in(shared->world, 4)) {
         sim_pairs_play(shared->world, client);
+        return;
+    }
+    if (shared->world->kind.victims && sim_one_in(shared->world, 2)) {
+        sim_victims_play(shared->world, client);
         return;
     }
     switch (lot) {

@@ -98,6 +98,7 @@ struct sim_kind {
     bool is_strict;        /* ... with `pipeline-order strict` */
     bool roams;            /* ... beside scripts that declare no keys */
     bool jams;             /* ... beside flushes, KEYS, floods of one key, and eager expiry */
+    bool victims;          /* rows of EXEC pause while their keys could be evicted */
     bool counts;           /* clients only add to the counters, or only read them all */
     bool speaks3;          /* connections change their protocol                           */
     bool operates;         /* an operator lists and kills clients                         */
