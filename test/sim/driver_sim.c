@@ -22,6 +22,8 @@
 #define SEND_DONE_DELAY_NS (10 * SIM_MS) /* the contract's bound */
 #define SEND_DONE_DELAY_SIZE 32768
 #define ACCEPT_REST_NS (100 * SIM_MS)
+#define LAG_ONE_IN 8      /* turns */
+#define LAG_DELAYS_MAX 16 /* of the network: enough for a reply and the next request */
 
 struct gf_memory_account *sim_driver_enter(struct sim_driver *driver)
 {
@@ -610,6 +612,19 @@ static void visits_limit(const struct sim_driver *driver)
         driver->core->visit_count_max = 0;
 }
 
+/* The thread loses its CPU between `awake` and the first done. So it gets bytes that were sent
+ * after the core has caught up with the others (core/multicast.h). */
+static void driver_lag(struct sim_driver *driver)
+{
+    struct sim_world *world = driver->world;
+
+    if (!world->kind.lags || !driver->task || !sim_one_in(world, LAG_ONE_IN))
+        return;
+    driver->task->stalled_until_ns =
+        world->now_ns + sim_below(world, LAG_DELAYS_MAX * world->climate.delay_max_ns);
+    sim_task_wait(driver->task, world->now_ns);
+}
+
 static uint32_t sim_driver_run(struct gf_driver *base, uint64_t timeout_ns)
 {
     struct sim_driver *driver = sim_driver_of(base);
@@ -629,6 +644,7 @@ static uint32_t sim_driver_run(struct gf_driver *base, uint64_t timeout_ns)
             driver->machine->cold.woken();
         gf_memory_account_use(NULL);
     }
+    driver_lag(driver);
     delivered = ready_deliver(driver);
     if (driver->task && !gf_list_empty(&driver->ready))
         sim_task_wake(driver->task);

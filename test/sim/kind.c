@@ -31,6 +31,7 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
                  {"pairs", &kind->pairs},
                  {"jams", &kind->jams},
                  {"victims", &kind->victims},
+                 {"lags", &kind->lags},
                  {"keeps", &kind->keeps},
                  {"late", &kind->late},
                  {"crashes", &kind->crashes},
@@ -148,6 +149,17 @@ static void victims_settle(struct sim_kind *kind)
     kind->evicts_all = false;
 }
 
+/* Most commands are rows, or run at once on their connection's core. */
+static void lags_settle(struct sim_kind *kind, struct gf_settings *settings)
+{
+    kind->counts = true;
+    kind->listens = kind->operates = false;
+    if (settings->cores == 1) {
+        settings->cores = 2;
+        settings->partitions *= 2;
+    }
+}
+
 /* Nothing may be refused or evicted. */
 static void pairs_settle(struct sim_world *world, struct gf_settings *settings)
 {
@@ -181,6 +193,8 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         users_settle(kind, settings);
     if (kind->notifies)
         notifies_settle(kind, settings);
+    if (kind->lags)
+        lags_settle(kind, settings);
     if (kind->victims)
         victims_settle(kind);
     kind->pairs = kind->pairs || kind->jams;
@@ -242,7 +256,7 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
              kind->sets_clock ? " sets-clock" : "",
              kind->evicts_all ? " evicts-all"
              : kind->evicts   ? " evicts"
@@ -257,5 +271,5 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
              kind->pushes ? " pushes" : "", kind->counts ? " counts" : "",
              kind->splits ? " splits" : "", kind->pairs ? " pairs" : "", kind->cold ? " cold" : "",
              kind->notifies ? " notifies" : "", kind->jams ? " jams" : "",
-             kind->victims ? " victims" : "");
+             kind->victims ? " victims" : "", kind->lags ? " lags" : "");
 }

@@ -8,7 +8,7 @@
  *                                         evicts, monitors, speaks3, operates, stops, listens,
  *                                         slices, waits, keeps, late, crashes, fills, rewrites,
  *                                         scripts, pieces, tls, users, cold, defrag, notifies,
- *                                         pushes, counts, splits, pairs, jams, victims
+ *                                         pushes, counts, splits, pairs, jams, victims, lags
  *   sim --cold ...                        --kind cold, as in the other simulators
  *
  * A run that fails says why and how to repeat it, and ends the process by SIGABRT.

@@ -371,6 +371,8 @@ static void player_init(struct sim_player *player, struct sim_workload *workload
     player->manner = lot < 11 ? SIM_POLITE : lot < 15 ? SIM_HAMMER : SIM_VANDAL;
     if (id == 0)
         player->manner = SIM_SOLE;
+    if (world->kind.lags)
+        player->manner = SIM_POLITE;
     player->pipeline_max = pipelines[sim_below(world, GF_COUNT(pipelines))];
     player->pause_max_ns = pauses_ns[sim_below(world, GF_COUNT(pauses_ns))];
     player->shared_percent = (uint32_t)sim_below(world, 101);
@@ -399,6 +401,10 @@ static void player_init(struct sim_player *player, struct sim_workload *workload
         player->shared_percent = 100;
         player->pipeline_max = 4;
         player->pause_max_ns = 100 * SIM_US;
+    }
+    if (world->kind.lags) {
+        player->shared_percent = 100; /* the model of private keys expects a fresh clock */
+        player->pipeline_max = 1;     /* or few commands would run at once */
     }
     if (world->kind.splits && player->manner == SIM_POLITE) {
         player->pipeline_max = 8;

@@ -100,6 +100,7 @@ struct sim_kind {
     bool jams;             /* ... beside flushes, KEYS, floods of one key, and eager expiry */
     bool victims;          /* rows of EXEC pause while their keys could be evicted */
     bool counts;           /* clients only add to the counters, or only read them all */
+    bool lags;             /* ... and cores lose their CPU just after they have woken */
     bool speaks3;          /* connections change their protocol                           */
     bool operates;         /* an operator lists and kills clients                         */
     bool stops;            /* the server stops while clients play, not when they are done */
