@@ -261,7 +261,8 @@ sim_plant(plants/rash_borrower.c 100
           "torn|half a deal|EXEC did not|which cannot be|linearizable|exactly one token|race|panic"
           --kind scripts)
 sim_plant(plants/blind_batch.c 200 "no snapshot|torn|exactly one token|which cannot be")
-sim_plant(plants/unsorted_parts.c 200 "no snapshot|but client . waits" --kind counts)
+sim_plant(plants/unsorted_parts.c 200 "no snapshot|but client . waits|does not come to an end"
+          --kind counts)
 sim_plant(plants/passing_row.c 100 "which cannot be|a pair is torn" --kind pairs)
 sim_plant(plants/row_out_of_turn.c 100 "which cannot be|is torn|not kept its order" --kind pairs)
 sim_plant(plants/late_row.c 100 "a pair is torn" --kind pairs)
