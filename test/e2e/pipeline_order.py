@@ -175,17 +175,18 @@ class Events(unittest.TestCase):
                 self.assertEqual(heard_until_ping(subscriber), ["{k}large", "{k}copy", "a", "{k}", "b", "c", "d"])
 
     def test_a_key_expires_before_a_write_that_waits_for_it(self):
-        node, subscriber = self.start("E$x")
+        node, subscriber = self.start("E$x", cores=1)
         with node.client(60) as client:
-            client.pipeline([("DEBUG", "SET-ACTIVE-EXPIRE", 0), ("SET", "{k}", 1, "PX", 1)])
-            self.assertTrue(eventually(lambda: client.call("EXISTS", "{k}") == number(0), 60))
-            requests = [*holding("{k}", 250), ("SET", "{k}", 2)]
+            client.pipeline([("DEBUG", "SET-ACTIVE-EXPIRE", 0), ("SET", "old", 1, "PX", 1),
+                             ("SET", "wait", 1, "PX", 300)])  # queues know the time only to a tick
+            self.assertTrue(eventually(lambda: client.call("EXISTS", "wait") == number(0), 60))
+            requests = [*holding("{k}", 250), ("MSET", "{k}", 1, "old", 2)]
             client.send_raw(b"".join(map(encode, requests)))
             client.read()
             self.enterContext(node.client(60)).call("DEBUG", "SET-ACTIVE-EXPIRE", 1)
             self.assertEqual([client.read() for _ in requests[1:]][-1], OK)
-        self.assertEqual([it for it in events_until_ping(subscriber) if it.endswith("{k}")],
-                         ["set {k}", "expired {k}", "set {k}"])
+        self.assertEqual([it for it in events_until_ping(subscriber) if it.endswith("old")],
+                         ["set old", "expired old", "set old"])
 
     def test_a_woken_move_follows_earlier_changes_of_its_destination(self):
         node, subscriber = self.start("El")
