@@ -65,9 +65,7 @@ static bool is_known(struct gf_batch *batch, uint64_t patience_ns)
 
     gf_round_init(&round, batch);
     gf_round_add_all(&round, false);
-    for (uint32_t i = 0; i < round.count; i++)
-        gf_resp_put_request(gf_party_request(round.parties[i]), &GF_BYTES("@known"), 1);
-    (void)gf_round_await(&round, patience_ns);
+    gf_round_ask(&round, &GF_BYTES("@known"), 1, patience_ns);
     for (uint32_t i = 0; i < round.count; i++)
         all_know &= gf_bytes_equal(gf_party_reply(round.parties[i]), GF_BYTES(":1\r\n"));
     gf_round_deinit(&round);

@@ -110,15 +110,11 @@ static void copy_ask(struct copies *copies, uint32_t db, struct gf_bytes key, bo
 {
     struct gf_coordinator *c = copies->c;
     struct gf_party *party = gf_coordinator_party(c, key);
-    struct gf_chain *out = gf_party_request(party);
+    struct gf_bytes words[] = {gf_bytes_of(is_piece ? "@piece" : "@get"), GF_WORD_OF(db), key,
+                               GF_BYTES("1")};
     bool only_small = !is_piece && party != c->own;
 
-    gf_resp_put_header(out, '*', 3 + only_small);
-    gf_resp_put_word(out, is_piece ? GF_BYTES("@piece") : GF_BYTES("@get"));
-    gf_resp_put_number(out, db);
-    gf_resp_put_word(out, key);
-    if (only_small)
-        gf_resp_put_number(out, 1);
+    gf_resp_put_request(gf_party_request(party), words, 3 + only_small);
 }
 
 /* No key is to be evicted for them. */

@@ -57,17 +57,11 @@ static enum gf_outcome nodes_ask(struct gf_batch *batch, uint64_t id, uint64_t c
 
     gf_round_init(&round, batch);
     for (uint16_t node = 0; node < directory->map.nodes_count; node++) {
-        struct gf_chain *out;
-
-        if (directory->map.nodes[node].life == 0 ||
-            directory->map.nodes[node].life == coordinator || node == directory->self)
-            continue;
-        out = gf_party_request(gf_round_add(&round, node));
-        gf_resp_put_header(out, '*', 2);
-        gf_resp_put_word(out, GF_BYTES("@ask"));
-        gf_resp_put_number(out, id);
+        if (directory->map.nodes[node].life != 0 &&
+            directory->map.nodes[node].life != coordinator && node != directory->self)
+            (void)gf_round_add(&round, node);
     }
-    (void)gf_round_await(&round, patience_ns);
+    gf_round_ask(&round, GF_WORDS(GF_BYTES("@ask"), GF_WORD_OF(id)), patience_ns);
     for (uint32_t i = 0; i < round.count && outcome != GF_OUTCOME_COMMITTED; i++) {
         struct gf_bytes reply = gf_party_reply(round.parties[i]);
 

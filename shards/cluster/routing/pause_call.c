@@ -55,9 +55,8 @@ static int64_t nodes_wave_run(struct gf_batch *batch)
 
     gf_round_init(&round, batch);
     gf_round_add_all(&round, true);
-    for (uint32_t i = 0; i < round.count; i++)
-        gf_resp_put_request(gf_party_request(round.parties[i]), &GF_BYTES("@writes"), 1);
-    (void)gf_round_await(&round, gf_directory_timeouts_ns(worker, GF_LEASE_TIMEOUTS));
+    gf_round_ask(&round, &GF_BYTES("@writes"), 1,
+                 gf_directory_timeouts_ns(worker, GF_LEASE_TIMEOUTS));
     for (uint32_t i = 0; i < round.count; i++) {
         struct gf_party *party = round.parties[i];
         struct gf_bytes reply = gf_party_reply(party);

@@ -9,12 +9,10 @@
 
 static void time_send(struct gf_party *party, const struct gf_hold *hold)
 {
-    struct gf_chain *out = gf_circuit_out(party->circuit);
-
-    gf_resp_put_header(out, '*', 3);
-    gf_resp_put_word(out, GF_BYTES("@time"));
-    gf_resp_put_number(out, hold->slice.now_ms);
-    gf_resp_put_number(out, gf_core_clock_ms(hold->worker->core)); /* not before the grant */
+    gf_resp_put_request(
+        gf_circuit_out(party->circuit),
+        GF_WORDS(GF_BYTES("@time"), GF_WORD_OF(hold->slice.now_ms),
+                 GF_WORD_OF(gf_core_clock_ms(hold->worker->core)))); /* not before the grant */
 }
 
 /* The writes of an import have a clock of their own. */
