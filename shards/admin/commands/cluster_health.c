@@ -42,12 +42,11 @@ static void seat_write(const struct gf_worker *worker, uint32_t seat, struct gf_
     gf_buf_deinit(&words);
 }
 
-static void own_part_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
+static void own_part_write(const struct gf_report *report, struct gf_reply *reply)
 {
     struct gf_seat_view own = report->worker->view.seats[report->worker->view.self];
     struct gf_buf words = {0};
 
-    (void)options;
     if (gf_topology_is_down(report->worker))
         gf_health_word_add(&words, GF_BYTES("no-lease"));
     if (report->sum.obstacle != GF_OBSTACLE_NONE)
@@ -61,7 +60,7 @@ static void own_part_write(const struct gf_report *report, uint64_t options, str
 
 void gf_cluster_health_of_self(struct gf_exec *x)
 {
-    (void)gf_report_gather(x, 0, own_part_write);
+    (void)gf_report_gather(x, own_part_write);
 }
 
 void gf_cluster_health_of_seats(struct gf_exec *x)

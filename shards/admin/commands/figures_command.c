@@ -95,11 +95,10 @@ void gf_info_figures(const struct gf_report *report, struct gf_buf *text)
     gf_buf_add_text(text, "\r\n");
 }
 
-static void figures_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
+static void figures_write(const struct gf_report *report, struct gf_reply *reply)
 {
     struct gf_buf text = {0};
 
-    (void)options;
     gf_info_figures(report, &text);
     for (uint32_t seat = 0; report->others && seat < GF_SEATS_MAX; seat++)
         gf_buf_add(&text, gf_figures_line(gf_seat_query_text(report->others, seat)));
@@ -109,13 +108,13 @@ static void figures_write(const struct gf_report *report, uint64_t options, stru
 
 void gf_cluster_figures_of_self(struct gf_exec *x)
 {
-    (void)gf_report_gather(x, 0, figures_write);
+    (void)gf_report_gather(x, figures_write);
 }
 
 void gf_cluster_figures_of_seats(struct gf_exec *x)
 {
     struct gf_worker *worker = gf_session_of(x)->worker;
-    struct gf_fanout_command *fanout = gf_report_gather(x, 0, figures_write);
+    struct gf_fanout_command *fanout = gf_report_gather(x, figures_write);
 
     gf_report_await(fanout,
                     gf_seat_query_create(worker, GF_FIGURES_REQUEST, GF_FIGURES_PATIENCE_NS));

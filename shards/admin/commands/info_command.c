@@ -135,12 +135,12 @@ static void title_write(struct gf_buf *text, const char *title)
     gf_info_line(text, "# %s", title);
 }
 
-static void info_write(const struct gf_report *report, uint64_t set, struct gf_reply *reply)
+static void info_write(const struct gf_report *report, struct gf_reply *reply)
 {
     struct gf_buf text = {0};
 
     for (size_t i = 0; i < GF_COUNT(sections); i++) {
-        if ((set & UINT64_C(1) << i) == 0)
+        if ((report->argument & UINT64_C(1) << i) == 0)
             continue;
         title_write(&text, sections[i].title);
         sections[i].write(report, &text);
@@ -179,16 +179,21 @@ static void info_of_sentinel(struct gf_exec *x)
 static void info(struct gf_exec *x)
 {
     uint64_t set = x->args->count == 1 ? sections_shown_by(SHOWN_DEFAULT) : 0;
-    bool asks_for_keys = false; /* by name: monitoring must get through when the log stands still */
+    bool asks_for_keys = false;
+    struct gf_fanout_command
+        *fanout; /* by name: monitoring must get through when the log stands still */
 
     for (uint32_t i = 1; i < x->args->count; i++) {
         set |= sections_of(x->args->words[i]);
         asks_for_keys |= gf_bytes_is(x->args->words[i], "keyspace");
     }
-    if (gf_session_of(x)->conn->session.on_sentinel_port)
+    if (gf_session_of(x)->conn->session.on_sentinel_port) {
         info_of_sentinel(x);
-    else
-        gf_report_gather(x, set, info_write)->reads_keys = asks_for_keys;
+        return;
+    }
+    fanout = gf_report_gather(x, info_write);
+    fanout->argument = set;
+    fanout->reads_keys = asks_for_keys;
 }
 
 static const struct gf_history info_history[] = {

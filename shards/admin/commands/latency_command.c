@@ -316,8 +316,7 @@ static void want_command(const struct gf_registry *registry, struct gf_bytes nam
         wanted[gf_registry_row_id(registry, &row->subcommands[i])] = true;
 }
 
-static void histograms_write(const struct gf_report *report, uint64_t options,
-                             struct gf_reply *reply)
+static void histograms_write(const struct gf_report *report, struct gf_reply *reply)
 {
     const struct gf_registry *registry = report->worker->plugins->registry;
     bool *wanted = gf_alloc_zero(GF_MEMORY_OTHER, gf_registry_rows_max(registry) * sizeof(*wanted));
@@ -325,7 +324,6 @@ static void histograms_write(const struct gf_report *report, uint64_t options,
     struct gf_reply_open map = gf_reply_map_open(reply);
     uint64_t count = 0;
 
-    (void)options;
     for (uint32_t i = 2; i < report->words_count; i++)
         want_command(registry, report->words[i], wanted);
     for (uint32_t row = 0; row < gf_registry_rows(registry); row++) {

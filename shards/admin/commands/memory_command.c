@@ -51,12 +51,11 @@ static void reply_databases(const struct gf_report *report, struct gf_reply *rep
     }
 }
 
-static void stats_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
+static void stats_write(const struct gf_report *report, struct gf_reply *reply)
 {
     struct gf_report_memory memory = gf_report_memory(report);
     int64_t keys = (int64_t)gf_report_keys(report, &report->sum);
 
-    (void)options;
     gf_reply_map(reply, 27 + databases_with_keys(report));
     gf_reply_field_int(reply, "peak.allocated", memory.peak);
     gf_reply_field_int(reply, "total.allocated", memory.used);
@@ -90,7 +89,7 @@ static void stats_write(const struct gf_report *report, uint64_t options, struct
 
 static void memory_stats(struct gf_exec *x)
 {
-    gf_report_gather(x, 0, stats_write);
+    gf_report_gather(x, stats_write);
 }
 
 static void doctor_add_cold(const struct gf_report *report, struct gf_buf *text)
@@ -109,7 +108,7 @@ static void doctor_add_cold(const struct gf_report *report, struct gf_buf *text)
         gf_buf_add_text(text, "The disk of cold-dir has had errors; see the server's log.\n");
 }
 
-static void doctor_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
+static void doctor_write(const struct gf_report *report, struct gf_reply *reply)
 {
     struct gf_report_memory memory = gf_report_memory(report);
     uint64_t limit = report->settings->maxmemory;
@@ -117,7 +116,6 @@ static void doctor_write(const struct gf_report *report, uint64_t options, struc
     struct gf_buf text = {0};
     char line[256];
 
-    (void)options;
     if (memory.dataset < SMALL_SIZE) {
         gf_buf_add_text(&text, "There is too little data to say anything about it.\n");
     } else if ((double)memory.resident > FRAGMENTED_RATIO * (double)memory.used) {
@@ -144,7 +142,7 @@ static void doctor_write(const struct gf_report *report, uint64_t options, struc
 
 static void memory_doctor(struct gf_exec *x)
 {
-    gf_report_gather(x, 0, doctor_write);
+    gf_report_gather(x, doctor_write);
 }
 
 static void memory_malloc_stats(struct gf_exec *x)

@@ -104,12 +104,11 @@ static bool is_syncing(const struct gf_source_progress *progress)
            progress->status.state == GF_SOURCE_LOADING;
 }
 
-static void role_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
+static void role_write(const struct gf_report *report, struct gf_reply *reply)
 {
     const struct gf_source_progress *progress = &report->cores[0]->source;
     bool is_up = progress->status.state == GF_SOURCE_FOLLOWING;
 
-    (void)options;
     gf_reply_array(reply, 5);
     gf_reply_bulk_text(reply, "slave");
     gf_reply_bulk_text(reply, progress->address.host);
@@ -123,7 +122,7 @@ static void role_write(const struct gf_report *report, uint64_t options, struct 
 
 void gf_replicaof_role(struct gf_exec *x)
 {
-    (void)gf_report_gather(x, 0, role_write);
+    (void)gf_report_gather(x, role_write);
 }
 
 void gf_replicaof_info_master(const struct gf_source_progress *progress, struct gf_buf *text)

@@ -39,14 +39,13 @@
 
 struct report_fanout {
     struct gf_fanout_command fanout; /* first */
-    uint64_t options;
     uint32_t rounds_left;
     bool has_only_commands;
     bool has_all_keys;            /* a script asks: struct gf_script_caller */
     struct gf_seat_query *others; /* or NULL; owned */
     void (*note_write)(struct gf_worker *worker, struct gf_buf *text); /* or NULL */
     struct gf_buf note;                                                /* core 0 writes it; owned */
-    void (*write)(const struct gf_report *report, uint64_t options, struct gf_reply *reply);
+    void (*write)(const struct gf_report *report, struct gf_reply *reply);
 };
 
 /* Partitions that are on loan are left for a later round, unless the caller has them. */
@@ -311,13 +310,14 @@ static void report_answer(struct gf_fanout_command *fanout, struct gf_reply *rep
         .note = gf_buf_bytes(&asked->note),
         .words = fanout->words,
         .words_count = fanout->words_count,
+        .argument = fanout->argument,
     };
 
     for (uint32_t core = 0; core < fanout->cores_count; core++)
         cores[core] = gf_fanout_command_slot(fanout, core);
     if (!asked->has_only_commands)
         report_sum(&report);
-    asked->write(&report, asked->options, reply);
+    asked->write(&report, reply);
     gf_free(GF_MEMORY_OTHER, report.sum.databases);
     gf_free(GF_MEMORY_OTHER, report.sum.commands);
 }
@@ -347,7 +347,7 @@ static const struct gf_fanout_command_kind report_kind = {
 
 static struct report_fanout *report_create(struct gf_exec *x,
                                            void (*write)(const struct gf_report *report,
-                                                         uint64_t options, struct gf_reply *reply))
+                                                         struct gf_reply *reply))
 {
     struct gf_fanout_command *fanout = gf_fanout_command_create(x, &report_kind);
     struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
@@ -358,21 +358,19 @@ static struct report_fanout *report_create(struct gf_exec *x,
     return asked;
 }
 
-struct gf_fanout_command *gf_report_gather(struct gf_exec *x, uint64_t options,
+struct gf_fanout_command *gf_report_gather(struct gf_exec *x,
                                            void (*write)(const struct gf_report *report,
-                                                         uint64_t options, struct gf_reply *reply))
+                                                         struct gf_reply *reply))
 {
     struct report_fanout *asked = report_create(x, write);
 
-    asked->options = options;
     gf_fanout_command_start(&asked->fanout);
     return &asked->fanout;
 }
 
 void gf_report_gather_noted(struct gf_exec *x,
                             void (*note)(struct gf_worker *worker, struct gf_buf *text),
-                            void (*write)(const struct gf_report *report, uint64_t options,
-                                          struct gf_reply *reply))
+                            void (*write)(const struct gf_report *report, struct gf_reply *reply))
 {
     struct report_fanout *asked = report_create(x, write);
 
@@ -380,9 +378,8 @@ void gf_report_gather_noted(struct gf_exec *x,
     gf_fanout_command_start(&asked->fanout);
 }
 
-void gf_report_gather_commands(struct gf_exec *x,
-                               void (*write)(const struct gf_report *report, uint64_t options,
-                                             struct gf_reply *reply))
+void gf_report_gather_commands(struct gf_exec *x, void (*write)(const struct gf_report *report,
+                                                                struct gf_reply *reply))
 {
     struct report_fanout *asked = report_create(x, write);
 

@@ -65,24 +65,23 @@ struct gf_report {
     struct gf_bytes note;               /* of gf_report_gather_noted */
     const struct gf_bytes *words;       /* of the request, after gf_report_gather_commands */
     uint32_t words_count;
+    uint64_t argument;
 };
 
-/* gf_report_gather - gather a report, then `write` it; `options` is given to it, too. Called by a
- * GF_HOME command, which then returns without an answer. */
-struct gf_fanout_command *gf_report_gather(struct gf_exec *x, uint64_t options,
+/* gf_report_gather - gather a report, then `write` it. Called by a GF_HOME command, which then
+ * returns without an answer. It may set the `argument` of the result, for gf_report.argument. */
+struct gf_fanout_command *gf_report_gather(struct gf_exec *x,
                                            void (*write)(const struct gf_report *report,
-                                                         uint64_t options, struct gf_reply *reply));
+                                                         struct gf_reply *reply));
 
 /* gf_report_gather_noted - the same, and `note` writes gf_report.note on core 0. */
 void gf_report_gather_noted(struct gf_exec *x,
                             void (*note)(struct gf_worker *worker, struct gf_buf *text),
-                            void (*write)(const struct gf_report *report, uint64_t options,
-                                          struct gf_reply *reply));
+                            void (*write)(const struct gf_report *report, struct gf_reply *reply));
 
 /* gf_report_gather_commands - a cheap report: only `commands` of each core, and no sum. */
-void gf_report_gather_commands(struct gf_exec *x,
-                               void (*write)(const struct gf_report *report, uint64_t options,
-                                             struct gf_reply *reply));
+void gf_report_gather_commands(struct gf_exec *x, void (*write)(const struct gf_report *report,
+                                                                struct gf_reply *reply));
 
 /* gf_report_histogram - that of a row over all cores. Returns its calls; 0: ret_sum is unset. */
 uint64_t gf_report_histogram(const struct gf_report *report, uint32_t row,

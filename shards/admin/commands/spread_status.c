@@ -89,7 +89,7 @@ static void map_write(const struct gf_worker *worker, struct gf_buf *text)
     }
 }
 
-static void status_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
+static void status_write(const struct gf_report *report, struct gf_reply *reply)
 {
     const struct gf_worker *worker = report->worker;
     const struct gf_identity *identity = worker->server->identity;
@@ -97,7 +97,6 @@ static void status_write(const struct gf_report *report, uint64_t options, struc
     struct gf_buf troubles = gf_role_troubles_of(own);
     struct gf_buf text = {0};
 
-    (void)options;
     if (!report->conn->session.is_circuit)
         map_write(worker, &text);
     gf_info_line(
