@@ -1,7 +1,6 @@
 /* Asks whether this node is known, and answers that question. See announcement.h. */
 #include "shards/cluster/routing/announcement.h"
 
-#include "core/alloc.h"
 #include "modules/trait.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/routing/events.h"
@@ -12,48 +11,24 @@
 #include "shards/cluster/transport/served.h"
 #include "shards/execution/jobs/request_run.h"
 #include "shards/execution/transactions/transaction.h"
-#include "shards/storage/log/fanout.h"
 #include "shards/worker.h"
 
 #define REST_PART 50u /* of an election timeout, between two rounds */
 
 /* ---- answering ------------------------------------------------------------------------------- */
 
-struct question {
-    struct gf_fanout fanout;
-    struct gf_conn *conn; /* pinned */
-    uint64_t life;
-    _Atomic bool is_unknown;
-};
-
-static void question_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
+static int64_t question_on_core(struct gf_worker *worker, uint64_t life)
 {
-    struct question *q = gf_container(fanout, struct question, fanout);
-
-    if (!gf_events_reach(worker, q->life))
-        atomic_store(&q->is_unknown, true);
-}
-
-static void question_done(struct gf_worker *worker, struct gf_fanout *fanout)
-{
-    struct question *q = gf_container(fanout, struct question, fanout);
-
-    (void)worker; /* that of the connection */
-    gf_served_answer(q->conn, gf_bytes_of(atomic_load(&q->is_unknown) ? ":0\r\n" : ":1\r\n"));
-    gf_free(GF_MEMORY_OTHER, q);
+    return gf_events_reach(worker, life) ? 0 : -1;
 }
 
 void gf_announcement_answer(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
 {
-    struct question *q = gf_alloc(GF_MEMORY_OTHER, sizeof(*q));
+    static const struct gf_poll_kind kind = {.look = question_on_core, .base = 1, .vetoed = 0};
 
     (void)words; /* it has no arguments */
     (void)count;
-    *q = (struct question){.fanout = {.on_core = question_on_core, .done = question_done},
-                           .conn = conn,
-                           .life = gf_served_caller(conn)};
-    gf_served_defer(conn);
-    gf_fanout_start(conn->worker, &q->fanout);
+    gf_spread_poll(conn, &kind, gf_served_caller(conn));
 }
 
 /* ---- asking ---------------------------------------------------------------------------------- */

@@ -8,7 +8,6 @@
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/cluster/transport/served.h"
-#include "shards/storage/log/fanout.h"
 #include "shards/worker.h"
 
 #define ASKING_TIMEOUTS 2u /* for which the participant keeps its locks */
@@ -93,13 +92,6 @@ enum gf_outcome gf_doubt_resolve(struct gf_batch *batch, uint64_t id, uint64_t c
 
 /* ---- answering ------------------------------------------------------------------------------- */
 
-struct question {
-    struct gf_fanout fanout;
-    struct gf_conn *conn; /* pinned */
-    uint64_t id;
-    _Atomic bool is_committed;
-};
-
 static bool is_committed_here(const struct gf_spread *spread, uint64_t id)
 {
     for (struct gf_link *link = gf_list_peek_front(&spread->remotes); link;
@@ -115,37 +107,19 @@ static bool is_committed_here(const struct gf_spread *spread, uint64_t id)
     return false;
 }
 
-static void question_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
+static int64_t question_on_core(struct gf_worker *worker, uint64_t id)
 {
-    struct question *question = gf_container(fanout, struct question, fanout);
-
-    gf_node_participants_fence(worker, question->id);
-    if (is_committed_here(worker->spread, question->id))
-        atomic_store(&question->is_committed, true);
-}
-
-static void question_done(struct gf_worker *worker, struct gf_fanout *fanout)
-{
-    struct question *question = gf_container(fanout, struct question, fanout);
-
-    (void)worker;
-    gf_served_answer(question->conn, atomic_load(&question->is_committed) ? GF_BYTES(":1\r\n")
-                                                                          : GF_BYTES(":0\r\n"));
-    gf_free(GF_MEMORY_OTHER, question);
+    gf_node_participants_fence(worker, id);
+    return is_committed_here(worker->spread, id) ? -1 : 0;
 }
 
 void gf_doubt_answer(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
 {
-    struct question *question;
+    static const struct gf_poll_kind kind = {.look = question_on_core, .base = 0, .vetoed = 1};
     uint64_t id;
 
-    if (count != 2 || !gf_bytes_parse_u64(words[1], &id) || id == 0) {
+    if (count != 2 || !gf_bytes_parse_u64(words[1], &id) || id == 0)
         gf_served_refuse(conn);
-        return;
-    }
-    question = gf_alloc(GF_MEMORY_OTHER, sizeof(*question));
-    *question = (struct question){
-        .fanout = {.on_core = question_on_core, .done = question_done}, .conn = conn, .id = id};
-    gf_served_defer(conn);
-    gf_fanout_start(conn->worker, &question->fanout);
+    else
+        gf_spread_poll(conn, &kind, id);
 }

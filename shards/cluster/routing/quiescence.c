@@ -1,20 +1,14 @@
 /* See quiescence.h. */
 #include "shards/cluster/routing/quiescence.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
-#include "core/alloc.h"
 #include "shards/cluster/routing/blocked.h"
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/routing/writes.h"
-#include "shards/cluster/transport/served.h"
 #include "shards/execution/blocking/waiter.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/execution/transactions/transaction_run.h"
-#include "shards/storage/log/fanout.h"
 #include "shards/worker.h"
 
 static bool may_write(const struct gf_command *command)
@@ -82,36 +76,21 @@ int64_t gf_quiescence_result(struct gf_quiescence *wave)
 
 /* ---- for another node ------------------------------------------------------------------------ */
 
-struct question {
-    struct gf_fanout fanout;
-    struct gf_conn *conn; /* pinned */
-    struct gf_quiescence wave;
-};
-
-static void question_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
+static int64_t question_on_core(struct gf_worker *worker, uint64_t subject)
 {
-    gf_quiescence_look(&gf_container(fanout, struct question, fanout)->wave, worker);
-}
+    struct gf_quiescence wave = {0};
 
-static void question_done(struct gf_worker *worker, struct gf_fanout *fanout)
-{
-    struct question *question = gf_container(fanout, struct question, fanout);
-    char text[GF_I64_TEXT_MAX + sizeof(":\r\n")];
-
-    (void)worker;
-    snprintf(text, sizeof(text), ":%" PRId64 "\r\n", gf_quiescence_result(&question->wave));
-    gf_served_answer(question->conn, gf_bytes_of(text));
-    gf_free(GF_MEMORY_OTHER, question);
+    (void)subject;
+    gf_quiescence_look(&wave, worker);
+    return gf_quiescence_result(&wave);
 }
 
 void gf_quiescence_answer(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
 {
-    struct question *question = gf_alloc(GF_MEMORY_OTHER, sizeof(*question));
+    static const struct gf_poll_kind kind = {.look = question_on_core,
+                                             .vetoed = GF_QUIESCENCE_BUSY};
 
     (void)words; /* there is only the name */
     (void)count;
-    *question = (struct question){.fanout = {.on_core = question_on_core, .done = question_done},
-                                  .conn = conn};
-    gf_served_defer(conn);
-    gf_fanout_start(conn->worker, &question->fanout);
+    gf_spread_poll(conn, &kind, 0);
 }

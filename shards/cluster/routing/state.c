@@ -10,6 +10,7 @@
 #include "shards/cluster/transport/served.h"
 #include "shards/execution/requests/answer.h"
 #include "shards/server.h"
+#include "shards/storage/log/fanout.h"
 #include "shards/worker.h"
 
 struct gf_remote *gf_remote_of(struct gf_conn *conn)
@@ -99,4 +100,48 @@ bool gf_spread_is_down(struct gf_worker *worker)
         return true;
     return atomic_load(&worker->server->stopping) == 0 &&
            gf_directory_is_overdue(worker, lease_end_ns > started_ns ? lease_end_ns : started_ns);
+}
+
+struct poll {
+    struct gf_fanout fanout;
+    const struct gf_poll_kind *kind;
+    struct gf_conn *conn; /* pinned */
+    uint64_t subject;
+    _Atomic uint64_t sum;
+    _Atomic bool has_veto;
+};
+
+static void poll_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct poll *poll = gf_container(fanout, struct poll, fanout);
+    int64_t share = poll->kind->look(worker, poll->subject);
+
+    poll->sum += (uint64_t)share;
+    if (share < 0)
+        poll->has_veto = true;
+}
+
+static void poll_done(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct poll *poll = gf_container(fanout, struct poll, fanout);
+    char text[GF_RESP_HEADER_SIZE_MAX + 1];
+
+    (void)worker;
+    snprintf(text, sizeof(text), ":%" PRId64 "\r\n",
+             poll->has_veto ? poll->kind->vetoed : (int64_t)(poll->sum & INT64_MAX));
+    gf_served_answer(poll->conn, gf_bytes_of(text));
+    gf_free(GF_MEMORY_OTHER, poll);
+}
+
+void gf_spread_poll(struct gf_conn *conn, const struct gf_poll_kind *kind, uint64_t subject)
+{
+    struct poll *poll = gf_alloc(GF_MEMORY_OTHER, sizeof(*poll));
+
+    *poll = (struct poll){.fanout = {.on_core = poll_on_core, .done = poll_done},
+                          .kind = kind,
+                          .conn = conn,
+                          .subject = subject,
+                          .sum = (uint64_t)kind->base};
+    gf_served_defer(conn);
+    gf_fanout_start(conn->worker, &poll->fanout);
 }

@@ -93,3 +93,14 @@ enum gf_admission_verdict gf_spread_hold(struct gf_conn *conn);
 /* gf_spread_is_down - this node has been without a lease for so long that requests wait no more, or
  * it stops. */
 bool gf_spread_is_down(struct gf_worker *worker);
+
+/* A question of another node that all cores answer together, with one number. */
+struct gf_poll_kind {
+    /* Runs on every core. Returns what that core adds to `base`, or a negative number: a veto. */
+    int64_t (*look)(struct gf_worker *worker, uint64_t subject);
+    int64_t base;
+    int64_t vetoed; /* the answer after any veto */
+};
+
+/* gf_spread_poll - answers the request that a circuit is dispatching, when all have looked. */
+void gf_spread_poll(struct gf_conn *conn, const struct gf_poll_kind *kind, uint64_t subject);
