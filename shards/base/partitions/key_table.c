@@ -9,6 +9,17 @@ static struct gf_key_node *node_of(struct gf_named *named)
     return named ? gf_container(named, struct gf_key_node, named) : NULL;
 }
 
+void *gf_key_node_create(size_t size, uint32_t db, uint64_t hash, struct gf_bytes key)
+{
+    struct gf_key_node *node = gf_alloc_zero(GF_MEMORY_OTHER, size + key.size);
+    char *copy = (char *)node + size;
+
+    if (key.size > 0)
+        memcpy(copy, key.data, key.size);
+    *node = (struct gf_key_node){.named.hash = hash, .db = db, .key = {copy, key.size}};
+    return node;
+}
+
 struct gf_key_node *gf_key_table_find(const struct gf_name_table *table, uint32_t db, uint64_t hash,
                                       struct gf_bytes key)
 {

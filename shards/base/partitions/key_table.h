@@ -18,6 +18,10 @@ struct gf_key_node {
     struct gf_bytes key; /* owned by the node's owner; stays the same */
 };
 
+/* gf_key_node_create - `size` zeroed bytes of GF_MEMORY_OTHER that begin with a node. A copy of the
+ * key lies behind them. */
+void *gf_key_node_create(size_t size, uint32_t db, uint64_t hash, struct gf_bytes key);
+
 /* gf_key_table_find - or NULL. */
 struct gf_key_node *gf_key_table_find(const struct gf_name_table *table, uint32_t db, uint64_t hash,
                                       struct gf_bytes key);

@@ -70,11 +70,7 @@ void gf_move_notes_add(struct gf_move_notes *notes, uint32_t origin, uint64_t ha
         gf_list_push_back(&notes->large, &note->link);
     if (note)
         return;
-    note = gf_alloc(GF_MEMORY_OTHER, sizeof(*note) + key.size);
-    *note = (struct gf_move_note){
-        .keyed = {.named.hash = hash, .db = origin, .key = {(const char *)(note + 1), key.size}}};
-    if (key.size > 0)
-        memcpy(note + 1, key.data, key.size);
+    note = gf_key_node_create(sizeof(*note), origin, hash, key);
     gf_key_table_add(&notes->table, &note->keyed);
     gf_list_push_back(&notes->small, &note->link);
     notes->small_count++;

@@ -74,12 +74,8 @@ static struct copy *copy_find(struct copies *copies, uint32_t db, struct gf_byte
     *ret_is_new = !found;
     if (found)
         return gf_container(found, struct copy, keyed);
-    copy = gf_alloc(GF_MEMORY_OTHER, sizeof(*copy) + key.size);
-    *copy = (struct copy){
-        .keyed = {.named.hash = hash, .db = db, .key = {(const char *)(copy + 1), key.size}},
-        .next = copies->first};
-    if (key.size > 0)
-        memcpy(copy + 1, key.data, key.size);
+    copy = gf_key_node_create(sizeof(*copy), db, hash, key);
+    copy->next = copies->first;
     copies->first = copy;
     gf_key_table_add(&copies->table, &copy->keyed);
     return copy;

@@ -67,12 +67,9 @@ struct gf_edit_cause gf_undo_cause_of(struct gf_hold *hold)
 
 static struct gf_undo_record *record_add(struct gf_undo *undo, uint32_t db, struct gf_bytes key)
 {
-    struct gf_undo_record *record = gf_alloc(GF_MEMORY_OTHER, sizeof(*record) + key.size);
+    struct gf_undo_record *record = gf_key_node_create(sizeof(*record), db, 0, key);
 
-    *record = (struct gf_undo_record){
-        .keyed = {.db = db, .key = {(const char *)(record + 1), key.size}}, .before = undo->last};
-    if (key.size > 0)
-        memcpy(record + 1, key.data, key.size);
+    record->before = undo->last;
     undo->last = record;
     return record;
 }

@@ -75,12 +75,9 @@ static struct gf_wait_line *line_find(const struct gf_worker *worker,
 static struct gf_wait_line *line_create(struct gf_worker *worker, const struct gf_wait_place *place)
 {
     struct gf_partition *partition = worker->partitions[place->partition];
-    struct gf_bytes key = gf_wait_place_key(place);
-    struct gf_wait_line *line = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*line) + key.size);
+    struct gf_wait_line *line = gf_key_node_create(sizeof(*line), place->waiter->caller.db,
+                                                   place->hash, gf_wait_place_key(place));
 
-    key.data = memcpy(line + 1, key.data, key.size);
-    line->keyed =
-        (struct gf_key_node){.db = place->waiter->caller.db, .named.hash = place->hash, .key = key};
     line->partition = place->partition;
     line->marked_ns = UINT64_MAX;
     atomic_init(&line->missing_at, UINT64_MAX);

@@ -58,18 +58,6 @@ static bool key_is_there(struct gf_worker *worker, struct gf_partition *partitio
                                             gf_core_now_ms(worker->core)) != NULL;
 }
 
-static struct gf_watched *watched_create(const struct gf_watch *watch)
-{
-    struct gf_watched *watched = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*watched) + watch->key.size);
-    char *key = (char *)(watched + 1);
-
-    if (watch->key.size > 0)
-        memcpy(key, watch->key.data, watch->key.size);
-    watched->node = (struct gf_key_node){
-        .named.hash = watch->hash, .db = watch->db, .key = {.data = key, .size = watch->key.size}};
-    return watched;
-}
-
 static void partition_watch(struct gf_worker *worker, struct gf_watch *watch)
 {
     struct gf_partition *partition = worker->partitions[watch->partition];
@@ -78,7 +66,7 @@ static void partition_watch(struct gf_worker *worker, struct gf_watch *watch)
     gf_core_assert_here(partition->owner);
     found = gf_key_table_find(&partition->watched, watch->db, watch->hash, watch->key);
     if (!found) {
-        found = &watched_create(watch)->node;
+        found = gf_key_node_create(sizeof(struct gf_watched), watch->db, watch->hash, watch->key);
         gf_key_table_add(&partition->watched, found);
         sink_count(worker, 1);
     }
