@@ -13,6 +13,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "raft/quiet.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/cluster/ownership/copies.h"
 #include "shards/cluster/ownership/map_group.h"
 #include "shards/cluster/ownership/map_margin.h"
@@ -417,11 +418,6 @@ void gf_report_await(struct gf_fanout_command *fanout, struct gf_seat_query *que
     gf_container(fanout, struct report_fanout, fanout)->others = query;
 }
 
-static int64_t at_least(int64_t size, int64_t limit)
-{
-    return size > limit ? size : limit;
-}
-
 /* The cores were asked at different moments, so a sum or a difference may come out below zero. */
 struct gf_report_memory gf_report_memory(const struct gf_report *report)
 {
@@ -430,16 +426,16 @@ struct gf_report_memory gf_report_memory(const struct gf_report *report)
     int64_t pages_free_size =
         (int64_t)gf_pages_held_size(server->pages) - (int64_t)gf_pages_used_size(server->pages);
     struct gf_report_memory memory = {
-        .dataset = at_least(report->sum.memory[GF_MEMORY_DATA], 0),
+        .dataset = gf_at_least(report->sum.memory[GF_MEMORY_DATA], 0),
         .resident = (int64_t)driver->ops->resident_size(driver),
     };
 
     for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++)
         memory.used += report->sum.memory[kind];
-    memory.used = at_least(memory.used, memory.dataset);
-    memory.peak = at_least((int64_t)atomic_load(&server->memory_peak), memory.used);
+    memory.used = gf_at_least(memory.used, memory.dataset);
+    memory.peak = gf_at_least((int64_t)atomic_load(&server->memory_peak), memory.used);
     memory.active = memory.used + (int64_t)report->sum.heap_free_size;
-    memory.held = memory.active + at_least(pages_free_size, 0) + (int64_t)gf_extent_free_size();
+    memory.held = memory.active + gf_at_least(pages_free_size, 0) + (int64_t)gf_extent_free_size();
     return memory;
 }
 

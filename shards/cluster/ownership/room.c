@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "shards/base/placement/planner.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/cluster/ownership/ownership.h"
 #include "shards/server.h"
 #include "shards/storage/cold/file.h"
@@ -144,11 +145,6 @@ void gf_rooms_deinit(struct gf_rooms *rooms)
         gf_holdings_deinit(&rooms->holdings[node]);
 }
 
-static uint64_t less(uint64_t size, uint64_t by)
-{
-    return size > by ? size - by : 0;
-}
-
 static bool is_heard(const struct gf_rooms *rooms, const struct gf_cluster_map *map, uint16_t node)
 {
     return map->nodes[node].life != 0 && rooms->lives[node] == map->nodes[node].life;
@@ -203,7 +199,7 @@ static uint64_t mean_size(const struct gf_node_room *rooms, const struct gf_clus
 /* What may be filled of a node's free memory or disk. */
 static uint64_t spare_size(uint64_t data_size, uint64_t free_size)
 {
-    return less(free_size, data_size / MARGIN_PART + free_size / MARGIN_PART);
+    return gf_less(free_size, data_size / MARGIN_PART + free_size / MARGIN_PART);
 }
 
 /* How many copies of `size` bytes a node gets before it is tight. The planner may give it
@@ -297,11 +293,11 @@ static struct gf_node_room room_survey(const struct gf_rooms *rooms,
         own = gf_holdings_find(&rooms->holdings[node], id);
         room.data_size = own.size < room.data_size ? room.data_size - own.size : room.data_size > 0;
         if (is_keeper(&map->partitions[id], node))
-            awaited += less(survey->needs[id], own.need_size);
+            awaited += gf_less(survey->needs[id], own.need_size);
     }
-    awaited = less(awaited, room.unweighed_size);
-    room.free_size = less(room.free_size, awaited);
-    room.disk_size = less(room.disk_size, awaited);
+    awaited = gf_less(awaited, room.unweighed_size);
+    room.free_size = gf_less(room.free_size, awaited);
+    room.disk_size = gf_less(room.disk_size, awaited);
     return room;
 }
 
@@ -439,8 +435,8 @@ static uint64_t ease_size(const struct gf_rooms *rooms, const struct gf_cluster_
 {
     const struct gf_node_room *told = &rooms->nodes[node];
     uint32_t kept = rooms->crowdings[node].was_crowded ? 3 : 2;
-    uint64_t memory = less(room->free_size, eighths(told->data_size, told->free_size, kept));
-    uint64_t disk = less(room->disk_size, eighths(told->data_size, told->disk_size, 2));
+    uint64_t memory = gf_less(room->free_size, eighths(told->data_size, told->free_size, kept));
+    uint64_t disk = gf_less(room->disk_size, eighths(told->data_size, told->disk_size, 2));
 
     if (!told->is_limited)
         memory = UINT64_MAX;
@@ -457,7 +453,7 @@ static uint64_t excess_size(const struct gf_rooms *rooms, const struct gf_cluste
         return UINT64_MAX;
     if (!rooms->crowdings[node].is_crowded)
         return 0;
-    return less(eighths(told->data_size, told->free_size, 2), told->free_size + going_size);
+    return gf_less(eighths(told->data_size, told->free_size, 2), told->free_size + going_size);
 }
 
 /* A beat can be half a timeout old, and many partitions move in that time. */
@@ -469,10 +465,10 @@ static void node_judge(const struct gf_rooms *rooms, struct gf_cluster_map *map,
     bool is_known = is_heard(rooms, map, number);
     uint32_t count =
         is_known && room.loaded_count != GF_ROOM_UNCOUNTED ? room.loaded_count : goal_count;
-    uint64_t coming_size = less(goal_count, count) * map->mean_size;
+    uint64_t coming_size = gf_less(goal_count, count) * map->mean_size;
 
-    room.free_size = less(room.free_size, coming_size);
-    room.disk_size = less(room.disk_size, coming_size);
+    room.free_size = gf_less(room.free_size, coming_size);
+    room.disk_size = gf_less(room.disk_size, coming_size);
     node->is_tight =
         has_copies && node->life != 0 && fitting_count(&room, map->mean_size, true) == 0;
     node->room_size = room_size(&room, has_copies);
@@ -481,7 +477,7 @@ static void node_judge(const struct gf_rooms *rooms, struct gf_cluster_map *map,
         node->is_full) /* as a former leader left it */
         node->has_full_disk = gf_cluster_map_owned(map, number) == 0;
     node->excess_size =
-        is_known ? excess_size(rooms, map, number, less(count, goal_count) * map->mean_size) : 0;
+        is_known ? excess_size(rooms, map, number, gf_less(count, goal_count) * map->mean_size) : 0;
 }
 
 /* Some partition may not go to some node, or has to leave one. */

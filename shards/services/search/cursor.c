@@ -5,6 +5,7 @@
 #include "core/random.h"
 #include "modules/aggregate/scroll.h"
 #include "shards/base/placement/directory.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/execution/requests/words.h"
 #include "shards/services/indexes/indexes.h"
@@ -113,25 +114,20 @@ struct allowance {
     uint64_t size;
 };
 
-static uint64_t rest_of(uint64_t limit, uint64_t used)
-{
-    return limit > used ? limit - used : 0;
-}
-
 static struct allowance allowance_of(const struct gf_search_cursor *cursor,
                                      const struct gf_runner *runner)
 {
     const struct gf_worker *worker = runner->task.worker;
     const struct gf_cursor_table *table = &worker->searches->cursors;
     struct gf_cursor_sum own = gf_cursor_sum_of(&table->users, cursor->order.user);
-    uint64_t limit = rest_of(LARGE_USERS_COUNT * runner->size_max, table->all.size - own.size);
+    uint64_t limit = gf_less(LARGE_USERS_COUNT * runner->size_max, table->all.size - own.size);
 
     if (limit > runner->size_max)
         limit = runner->size_max;
     if (limit < runner->size_max / SMALL_SHARES)
         limit = runner->size_max / SMALL_SHARES;
     return (struct allowance){own.count < worker->settings.search_max_cursors,
-                              rest_of(limit, own.size - cursor->entry.size)};
+                              gf_less(limit, own.size - cursor->entry.size)};
 }
 
 static uint64_t size_of(const struct gf_search_cursor *cursor)

@@ -3,6 +3,7 @@
 
 #include "core/core.h"
 #include "raft/journal.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/storage/log/compact_room.h"
 #include "shards/worker.h"
@@ -28,11 +29,6 @@ static void store(_Atomic uint64_t *figure, uint64_t value)
 static const struct gf_disk_use *use_of(const struct gf_worker *worker, uint16_t id)
 {
     return &worker->server->workers[id].durable.use;
-}
-
-static uint64_t less(uint64_t size, uint64_t other)
-{
-    return size > other ? size - other : 0;
 }
 
 static uint64_t whole_segments(const struct gf_worker *worker, uint64_t size)
@@ -67,7 +63,7 @@ void gf_compact_publish(struct gf_worker *worker, bool goes_on)
     uint64_t needed = gf_compact_need_size(worker);
     struct gf_disk_use *use = &worker->durable.use;
     uint64_t placed = gf_journal_placed(worker->durable.journal);
-    uint64_t claimed = goes_on ? less(needed, placed) : 0;
+    uint64_t claimed = goes_on ? gf_less(needed, placed) : 0;
 
     store(&use->used, gf_compact_used_size(worker));
     store(&use->placed, placed);
@@ -139,9 +135,9 @@ uint64_t gf_compact_room_size(const struct gf_worker *worker)
 {
     const struct gf_compact *compact = &worker->compact;
     const struct gf_journal *journal = worker->durable.journal;
-    uint64_t size = whole_segments(worker, less(compact->disk_free, compact->others_claimed));
+    uint64_t size = whole_segments(worker, gf_less(compact->disk_free, compact->others_claimed));
 
-    return less(size + gf_journal_placed(journal), gf_journal_waiting(journal));
+    return gf_less(size + gf_journal_placed(journal), gf_journal_waiting(journal));
 }
 
 uint64_t gf_compact_share_size(const struct gf_worker *worker)
@@ -206,7 +202,7 @@ static uint64_t lacking_size(const struct gf_worker *worker, bool is_full)
             return size;
         room += gf_journal_before(worker->durable.journal, compact->first_mark);
     }
-    return size > less(need, room) ? size : less(need, room);
+    return size > gf_less(need, room) ? size : gf_less(need, room);
 }
 
 enum gf_reserve_state gf_compact_reserve_state(const struct gf_worker *worker)

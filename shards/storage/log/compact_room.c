@@ -10,6 +10,7 @@
 #include "raft/quiet.h"
 #include "raft/spread.h"
 #include "shards/base/partitions/command_run.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/log/compact_reserve.h"
@@ -40,11 +41,6 @@
 #define ASKING_TIMEOUTS 4u     /* without a file going: the rewrites of other nodes do not come */
 #define LONG_PART 10u          /* of the node's data: a longer command calls for a round */
 #define SAMPLE_SIZE (4u << 20) /* so much data, or a segment of it, shows the ratio */
-
-static uint64_t less(uint64_t size, uint64_t other)
-{
-    return size > other ? size - other : 0;
-}
 
 static int64_t others_booked(const struct gf_worker *worker)
 {
@@ -433,7 +429,7 @@ void gf_compact_measure_log(struct gf_worker *worker)
     uint64_t least = all > useful ? (uint64_t)((double)size * (double)useful / (double)all) : size;
 
     compact->base = size;
-    compact->used = less(kept_size(worker), less(all, useful));
+    compact->used = gf_less(kept_size(worker), gf_less(all, useful));
     compact->is_running = false;
     if (!compact->is_resumed && !worker->layout.mixes_leaders)
         compact->extra = least > compact->keys ? least - compact->keys : 0;
@@ -473,7 +469,7 @@ static uint64_t added_size(const struct gf_worker *worker, uint64_t grown)
     const struct gf_compact *compact = &worker->compact;
     int64_t data = data_account(worker) - compact->booked;
     uint64_t size = data > 0 ? (uint64_t)((double)data * RATIO) : 0;
-    uint64_t expected = less(keys_size(worker), compact->keys);
+    uint64_t expected = gf_less(keys_size(worker), compact->keys);
 
     size = size < grown ? size : grown;
     return size > expected ? size : expected;
@@ -496,13 +492,13 @@ static bool is_last_chance(const struct gf_worker *worker, uint64_t spare)
 {
     uint64_t segment_size = worker->settings.durability_segment_size;
     uint64_t step = (gf_compact_round_size(worker) + segment_size) / STEP_PART;
-    uint64_t grown = less(kept_size(worker), worker->compact.used);
+    uint64_t grown = gf_less(kept_size(worker), worker->compact.used);
     uint64_t added = added_size(worker, grown);
 
     if (grown <= step || does_harm(worker, step))
         return false;
     if (worker->durable.replicas) /* the files of a follower begin and end elsewhere */
-        spare = less(spare, gf_compact_slack_size(worker));
+        spare = gf_less(spare, gf_compact_slack_size(worker));
     return grown >= spare ||
            (added > step &&
             (int64_t)(2 * added) >= gf_compact_headroom(worker) / worker->server->cores_count);
@@ -511,7 +507,7 @@ static bool is_last_chance(const struct gf_worker *worker, uint64_t spare)
 /* Whether it fits is another question. */
 static bool is_called_for(const struct gf_worker *worker)
 {
-    uint64_t spare = less(gf_compact_share_size(worker), gf_compact_need_size(worker));
+    uint64_t spare = gf_less(gf_compact_share_size(worker), gf_compact_need_size(worker));
     uint64_t gain = gain_size(worker);
 
     return worker->compact.wanted > 0 || gf_compact_is_too_large(worker) ||
@@ -575,11 +571,11 @@ static uint64_t spare_size(const struct gf_worker *worker)
     bool runs = has_begun(worker) || is_ending(worker);
     uint64_t old = gf_journal_before(worker->durable.journal, runs ? first_mark : UINT64_MAX);
     uint64_t next = gf_compact_next_need_size(worker) + gf_compact_round_size(worker) / NEXT_PART;
-    uint64_t after = less(size_left(worker) + next, old);
+    uint64_t after = gf_less(size_left(worker) + next, old);
     uint64_t now = gf_compact_need_size(worker);
     uint64_t margin = worker->settings.durability_segment_size + in_flight_size(worker);
 
-    return less(gf_compact_share_size(worker), (now > after ? now : after) + margin);
+    return gf_less(gf_compact_share_size(worker), (now > after ? now : after) + margin);
 }
 
 bool gf_compact_awaits_leaders(const struct gf_worker *worker)

@@ -3,6 +3,7 @@
 
 #include "core/core.h"
 #include "core/reserve.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/base/stats/latency.h"
 #include "shards/server.h"
 #include "shards/storage/memory/background.h"
@@ -46,16 +47,6 @@
 
 /* ---- What is to be free ---- */
 
-static int64_t at_most(int64_t size, int64_t limit)
-{
-    return size < limit ? size : limit;
-}
-
-static int64_t at_least(int64_t size, int64_t limit)
-{
-    return size > limit ? size : limit;
-}
-
 /* While cores read their logs, they ask each other only to move values to disk. */
 static bool may_evict(const struct gf_worker *worker)
 {
@@ -91,7 +82,8 @@ static int64_t node_expected(const struct gf_worker *worker)
 
     if (!may_evict(worker))
         return 0;
-    return at_most(copies * worker->maxmemory.expected, gf_usage_limit(worker) / RESERVE_PART_MAX);
+    return gf_at_most(copies * worker->maxmemory.expected,
+                      gf_usage_limit(worker) / RESERVE_PART_MAX);
 }
 
 /* Bytes that are to be free before anybody asks for them. */
@@ -117,7 +109,7 @@ static void follow_excess(struct gf_worker *worker, int64_t room)
     if (room >= 0 || (memory->excess > 0 && !has_keys(worker)))
         memory->excess = 0;
     else
-        memory->excess = at_most(memory->excess, gf_usage_limit(worker) / RESERVE_PART - room);
+        memory->excess = gf_at_most(memory->excess, gf_usage_limit(worker) / RESERVE_PART - room);
 }
 
 /* Brings this core's view of the node up to date. Returns gf_usage_room. */
@@ -209,9 +201,9 @@ static void share_room(struct gf_worker *worker, int64_t room)
     room += worker->maxmemory.excess;
     if (room > reserve)
         room -= reserve;
-    room = at_most(room, gf_usage_limit(worker) / CEILING_PART_MAX);
+    room = gf_at_most(room, gf_usage_limit(worker) / CEILING_PART_MAX);
     if (gf_reserve_is_capped())
-        room = at_most(room, GF_HEADROOM_STEP);
+        room = gf_at_most(room, GF_HEADROOM_STEP);
     if (is_crowded(worker) || worker->headroom.is_exhausted ||
         gf_shortage_of_followers(worker, GF_SHORTAGE_MEMORY))
         room = -1;
@@ -233,10 +225,10 @@ enum progress {
 static bool purge_allocator(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
-    int64_t worth = at_least(gf_usage_limit(worker) / PURGE_PART, PURGE_SIZE_MIN);
+    int64_t worth = gf_at_least(gf_usage_limit(worker) / PURGE_PART, PURGE_SIZE_MIN);
 
     if (worker->core->count == 1 || memory->excess > 0 ||
-        memory->outside - memory->outside_low < at_least(worth, memory->outside_low / 2))
+        memory->outside - memory->outside_low < gf_at_least(worth, memory->outside_low / 2))
         return false;
     gf_memory_purge();
     gf_usage_measure_outside(worker);
@@ -250,7 +242,7 @@ bool gf_maxmemory_evict(struct gf_worker *worker, int64_t size)
         return false;
     gf_incident_log(worker, GF_INCIDENT_EVICTING, "maxmemory is reached: keys are evicted");
     /* Otherwise a storm of writes could take all that is evicted, for ever. */
-    worker->maxmemory.excess = at_least(worker->maxmemory.excess - EXCESS_STEP, 0);
+    worker->maxmemory.excess = gf_at_least(worker->maxmemory.excess - EXCESS_STEP, 0);
     return true;
 }
 
@@ -279,7 +271,7 @@ static enum progress spill(struct gf_worker *worker, bool is_urgent)
     result = worker->memory_hooks->spill(worker);
     memory->awaits_disk = result == GF_SPILL_BUSY;
     if (result == GF_SPILL_DONE) {
-        memory->excess = at_least(memory->excess - EXCESS_STEP, 0);
+        memory->excess = gf_at_least(memory->excess - EXCESS_STEP, 0);
         return PROGRESS_MADE;
     }
     if (result == GF_SPILL_FULL && may_evict(worker) && !memory->shortage &&
@@ -325,7 +317,8 @@ static int64_t needed_by(const struct gf_worker *worker, size_t size)
         return 0;
     if (gf_usage_is_outsize(worker, (int64_t)size))
         return (int64_t)size;
-    return at_most((int64_t)size * stored_copies(worker), gf_usage_limit(worker) / NEEDED_PART_MAX);
+    return gf_at_most((int64_t)size * stored_copies(worker),
+                      gf_usage_limit(worker) / NEEDED_PART_MAX);
 }
 
 static bool make_room(struct gf_worker *worker, size_t size, uint64_t end_ns)
@@ -400,7 +393,7 @@ bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
 
 uint64_t gf_maxmemory_free_size(struct gf_worker *worker)
 {
-    return (uint64_t)at_least(
+    return (uint64_t)gf_at_least(
         gf_usage_room(worker) - gf_usage_exempt(worker) - node_reserve(worker), 0);
 }
 
@@ -412,7 +405,8 @@ uint32_t gf_maxmemory_full_percent(const struct gf_worker *worker)
         (worker->maxmemory.evictor.policy != GF_NOEVICTION &&
          (!may_evict(worker) || has_keys(worker))))
         return 0;
-    return (uint32_t)(100.5 - 100 * (double)at_most(at_least(gf_usage_room(worker), 0), limit) /
+    return (uint32_t)(100.5 - 100 *
+                                  (double)gf_at_most(gf_at_least(gf_usage_room(worker), 0), limit) /
                                   (double)limit);
 }
 
@@ -491,7 +485,7 @@ uint64_t gf_maxmemory_missing_size(struct gf_worker *worker)
 {
     if (worker->settings.maxmemory == 0 || !worker->maxmemory.has_reclaimed)
         return 0;
-    return (uint64_t)at_least(node_reserve(worker) - look(worker), 0);
+    return (uint64_t)gf_at_least(node_reserve(worker) - look(worker), 0);
 }
 
 void gf_maxmemory_heed(struct gf_worker *worker)
@@ -521,9 +515,10 @@ static void relief_adjust(struct gf_worker *worker)
     int64_t limit = gf_usage_limit(worker);
 
     if (may_evict(worker) && follower_needs_room(&worker->view))
-        memory->relief = at_most(memory->relief + limit / RELIEF_PART_UP, limit / RELIEF_PART_MAX);
+        memory->relief =
+            gf_at_most(memory->relief + limit / RELIEF_PART_UP, limit / RELIEF_PART_MAX);
     else
-        memory->relief = at_least(memory->relief - limit / RELIEF_PART_DOWN, 0);
+        memory->relief = gf_at_least(memory->relief - limit / RELIEF_PART_DOWN, 0);
 }
 
 /* ---- Reasons to look again ---- */
@@ -552,7 +547,7 @@ bool gf_maxmemory_is_far_over(struct gf_worker *worker)
 
 void gf_maxmemory_expect(struct gf_worker *worker, size_t size)
 {
-    worker->maxmemory.expected = at_least(worker->maxmemory.expected, (int64_t)size);
+    worker->maxmemory.expected = gf_at_least(worker->maxmemory.expected, (int64_t)size);
     gf_maxmemory_check(worker);
 }
 
@@ -576,8 +571,8 @@ void gf_maxmemory_arrived(struct gf_worker *worker, size_t size)
         atomic_store_explicit(&memory->arriving, 0, memory_order_relaxed);
     if (arriving <= GF_CONN_IN_LARGE / 2 || gf_usage_is_outsize(worker, (int64_t)size))
         return;
-    memory->arrived = at_least(before, (int64_t)size);
-    gf_maxmemory_expect(worker, (size_t)at_most((int64_t)size, 2 * before));
+    memory->arrived = gf_at_least(before, (int64_t)size);
+    gf_maxmemory_expect(worker, (size_t)gf_at_most((int64_t)size, 2 * before));
 }
 
 static int64_t faded(int64_t size)
@@ -631,8 +626,9 @@ void gf_maxmemory_apply(struct gf_worker *worker)
         memory->relief = 0;
     memory->limit = worker->settings.maxmemory;
     worker->core->memory.outsize_min =
-        memory->limit == 0 ? 0
-                           : (size_t)at_least(gf_usage_limit(worker) / OUTSIZE_PART, OUTSIZE_MIN);
+        memory->limit == 0
+            ? 0
+            : (size_t)gf_at_least(gf_usage_limit(worker) / OUTSIZE_PART, OUTSIZE_MIN);
     memory->measured_ns = 0;
     worker->memory_is_over = false;
     worker->heap->slab.is_tight = false;

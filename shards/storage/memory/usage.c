@@ -3,6 +3,7 @@
 
 #include "core/core.h"
 #include "core/extent.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/storage/memory/defrag.h"
 #include "shards/storage/memory/footprint.h"
@@ -11,16 +12,6 @@
 /* Parts of maxmemory: 4 means a quarter. */
 #define SPARE_PART_MAX 2
 #define PASSING_PART_MAX 4 /* buffers that are not outsize evict no more */
-
-static int64_t at_most(int64_t size, int64_t limit)
-{
-    return size < limit ? size : limit;
-}
-
-static int64_t at_least(int64_t size, int64_t limit)
-{
-    return size > limit ? size : limit;
-}
 
 int64_t gf_usage_limit(const struct gf_worker *worker)
 {
@@ -91,14 +82,14 @@ void gf_usage_measure_outside(struct gf_worker *worker)
     int64_t before = gf_server_memory(worker->server) + node_spare(worker);
     int64_t resident = (int64_t)driver->ops->resident_size(driver);
     int64_t after = gf_server_memory(worker->server) + node_spare(worker);
-    int64_t low = resident - at_least(before, after);
-    int64_t high = resident - at_most(before, after);
+    int64_t low = resident - gf_at_least(before, after);
+    int64_t high = resident - gf_at_most(before, after);
 
     if (holes_are_passing(worker))
         low = 0;
     memory->blind = resident == 0;
-    memory->outside = at_least(at_most(at_least(memory->outside, low), high), 0);
-    memory->outside_low = at_most(memory->outside_low, memory->outside);
+    memory->outside = gf_at_least(gf_at_most(gf_at_least(memory->outside, low), high), 0);
+    memory->outside_low = gf_at_most(memory->outside_low, memory->outside);
     memory->measured_ns = gf_core_clock_ns(worker->core);
     gf_footprint_limit_allocator(worker);
 }
@@ -119,8 +110,8 @@ static int64_t passing_size_max(const struct gf_worker *worker)
 
     if (clients <= 0 || clients >= size_max)
         return size_max;
-    return at_most(size_max, clients + gf_server_memory_of(worker->server, GF_MEMORY_LOG) +
-                                 gf_server_memory_of(worker->server, GF_MEMORY_SNAPSHOT));
+    return gf_at_most(size_max, clients + gf_server_memory_of(worker->server, GF_MEMORY_LOG) +
+                                    gf_server_memory_of(worker->server, GF_MEMORY_SNAPSHOT));
 }
 
 /* An outsize request counts once while it arrives: its value will take that much. */
@@ -143,7 +134,7 @@ int64_t gf_usage_exempt(const struct gf_worker *worker)
 
         arriving += gf_usage_is_outsize(worker, size) ? size : 0;
     }
-    return at_least(at_least(outsize - arriving, 0), passing - passing_size_max(worker)) +
+    return gf_at_least(gf_at_least(outsize - arriving, 0), passing - passing_size_max(worker)) +
            gf_footprint_copied_size(worker);
 }
 
@@ -154,15 +145,16 @@ int64_t gf_usage_room(const struct gf_worker *worker)
 {
     const struct gf_maxmemory *memory = &worker->maxmemory;
     int64_t limit = gf_usage_limit(worker);
-    int64_t room = limit - at_least(gf_server_memory(worker->server) - gf_usage_exempt(worker), 0);
+    int64_t room =
+        limit - gf_at_least(gf_server_memory(worker->server) - gf_usage_exempt(worker), 0);
     int64_t outside = gf_defrag_counted_size(worker, memory->outside);
     int64_t spare;
 
     if (memory->blind)
         return room;
     if (memory->has_garbage)
-        outside = at_least(outside, memory->outside - memory->outside_before);
-    spare = at_least(node_spare(worker) - gf_footprint_pinned_size(worker), 0);
-    return room - at_most(spare, limit / SPARE_PART_MAX) - outside -
+        outside = gf_at_least(outside, memory->outside - memory->outside_before);
+    spare = gf_at_least(node_spare(worker) - gf_footprint_pinned_size(worker), 0);
+    return room - gf_at_most(spare, limit / SPARE_PART_MAX) - outside -
            gf_footprint_burst_size(worker);
 }
