@@ -3,7 +3,6 @@
  * Each core writes the lines of its own connections, and the home core sorts them by id. A
  * connection that moved meanwhile may have two lines; one of them is dropped.
  */
-#include <stdio.h>
 
 #include "core/buf.h"
 #include "core/core.h"
@@ -19,15 +18,6 @@
 #include "shards/execution/transactions/transaction.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-
-#define LINE_PART_MAX 512 /* of a line's fields that have a bounded size */
-
-static void add_text(struct gf_buf *out, const char *name, const char *text)
-{
-    gf_buf_add_text(out, name);
-    if (text)
-        gf_buf_add_text(out, text);
-}
 
 /* Answers on their way: how many blocks, and how much memory they take. */
 static size_t output_memory(const struct gf_conn *conn, size_t *ret_blocks)
@@ -64,50 +54,42 @@ static size_t total_memory(const struct gf_conn *conn, size_t output)
 static void add_state(struct gf_buf *out, const struct gf_conn *conn)
 {
     const struct gf_session *session = &conn->session;
-    char part[LINE_PART_MAX];
     char flags[GF_CLIENT_FLAGS_SIZE];
     size_t blocks;
     size_t output = output_memory(conn, &blocks);
 
     gf_client_format_flags(conn, flags);
-    snprintf(part, sizeof(part),
-             " age=%llu idle=%llu flags=%s db=%u sub=%u psub=%u ssub=%u multi=%d qbuf=%zu "
-             "qbuf-free=%zu argv-mem=0 multi-mem=%zu rbs=0 rbp=0 obl=0 oll=%zu omem=%zu "
-             "tot-mem=%zu events=%s%s cmd=",
-             (unsigned long long)gf_conn_age_ms(conn) / 1000,
-             (unsigned long long)gf_conn_idle_ms(conn) / 1000, flags, session->db,
-             gf_pubsub_count(conn, GF_SUBSCRIPTION_CHANNEL),
-             gf_pubsub_count(conn, GF_SUBSCRIPTION_PATTERN),
-             gf_pubsub_count(conn, GF_SUBSCRIPTION_SHARD),
-             conn->transaction ? (int)conn->transaction->commands_count : -1, conn->in.size,
-             conn->in.capacity - conn->in.size, conn->transaction ? conn->transaction->size : 0,
-             blocks, output, total_memory(conn, output), conn->receiving ? "r" : "",
-             conn->sending ? "w" : "");
-    add_text(out, part, NULL);
+    gf_text_format(
+        out,
+        " age=%llu idle=%llu flags=%s db=%u sub=%u psub=%u ssub=%u multi=%d qbuf=%zu "
+        "qbuf-free=%zu argv-mem=0 multi-mem=%zu rbs=0 rbp=0 obl=0 oll=%zu omem=%zu "
+        "tot-mem=%zu events=%s%s cmd=",
+        (unsigned long long)gf_conn_age_ms(conn) / 1000,
+        (unsigned long long)gf_conn_idle_ms(conn) / 1000, flags, session->db,
+        gf_pubsub_count(conn, GF_SUBSCRIPTION_CHANNEL),
+        gf_pubsub_count(conn, GF_SUBSCRIPTION_PATTERN),
+        gf_pubsub_count(conn, GF_SUBSCRIPTION_SHARD),
+        conn->transaction ? (int)conn->transaction->commands_count : -1, conn->in.size,
+        conn->in.capacity - conn->in.size, conn->transaction ? conn->transaction->size : 0, blocks,
+        output, total_memory(conn, output), conn->receiving ? "r" : "", conn->sending ? "w" : "");
 }
 
 void gf_client_describe(struct gf_buf *out, struct gf_conn *conn)
 {
     const struct gf_session *session = &conn->session;
     const struct gf_registry *registry = conn->worker->plugins->registry;
-    char part[LINE_PART_MAX];
     char command[64] = "NULL";
 
     if (session->last_command)
         gf_registry_row_name(registry, gf_registry_row_id(registry, session->last_command),
                              command);
-    snprintf(part, sizeof(part),
-             "id=%llu addr=%s laddr=%s fd=%d name=", (unsigned long long)session->id,
-             gf_conn_peer(conn), gf_conn_local(conn), conn->handle);
-    add_text(out, part, session->name);
+    gf_text_format(out, "id=%llu addr=%s laddr=%s fd=%d name=%s", (unsigned long long)session->id,
+                   gf_conn_peer(conn), gf_conn_local(conn), conn->handle, session->name ?: "");
     add_state(out, conn);
-    snprintf(part, sizeof(part), " redir=%lld resp=%u lib-name=",
-             conn->tracking ? (long long)conn->tracking->redirect : -1, session->resp);
-    add_text(out, command, " user=");
-    add_text(out, gf_permit_user_name(conn), part);
-    add_text(out, "", session->library_name);
-    add_text(out, " lib-ver=", session->library_version);
-    add_text(out, "\n", NULL);
+    gf_text_format(out, "%s user=%s redir=%lld resp=%u lib-name=%s lib-ver=%s\n", command,
+                   gf_permit_user_name(conn),
+                   conn->tracking ? (long long)conn->tracking->redirect : -1, session->resp,
+                   session->library_name ?: "", session->library_version ?: "");
 }
 
 static void client_info(struct gf_exec *x)

@@ -5,6 +5,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/buf.h"
+#include "core/text.h"
 #include "modules/command/command.h"
 #include "shards/admin/commands/reply_field.h"
 #include "shards/admin/commands/report.h"
@@ -114,17 +115,15 @@ static void doctor_write(const struct gf_report *report, struct gf_reply *reply)
     uint64_t limit = report->settings->maxmemory;
     bool has_cold = report->sum.cold_file_bytes > 0;
     struct gf_buf text = {0};
-    char line[256];
 
     if (memory.dataset < SMALL_SIZE) {
         gf_buf_add_text(&text, "There is too little data to say anything about it.\n");
     } else if ((double)memory.resident > FRAGMENTED_RATIO * (double)memory.used) {
-        snprintf(line, sizeof(line),
-                 "The process holds %.1f MB, %.1f MB more than it uses: freed memory that was not "
-                 "given back yet. MEMORY PURGE asks for it.\n",
-                 (double)memory.resident / MB,
-                 ((double)memory.resident - (double)memory.used) / MB);
-        gf_buf_add_text(&text, line);
+        gf_text_format(
+            &text,
+            "The process holds %.1f MB, %.1f MB more than it uses: freed memory that was not "
+            "given back yet. MEMORY PURGE asks for it.\n",
+            (double)memory.resident / MB, ((double)memory.resident - (double)memory.used) / MB);
     }
     if (has_cold)
         doctor_add_cold(report, &text);

@@ -18,6 +18,7 @@
 #include "shards/base/placement/local_map.h"
 #include "shards/cluster/one_leader/gate.h"
 #include "shards/cluster/peers/identity.h"
+#include "shards/cluster/routing/health_call.h"
 #include "shards/execution/dispatch/session.h"
 #include "shards/server.h"
 #include "shards/services/to_redis/roster.h"
@@ -263,10 +264,8 @@ struct gf_buf gf_role_troubles_of(const struct gf_seat_view *node)
     struct gf_buf text = {0};
 
     for (size_t i = 0; i < GF_COUNT(words) && node->connected; i++) {
-        if (words[i] && text.size > 0)
-            gf_buf_add_text(&text, "+");
         if (words[i])
-            gf_buf_add_text(&text, words[i]);
+            gf_health_word_add(&text, gf_bytes_of(words[i]));
     }
     if (node->is_rival)
         gf_buf_add_text(&text, "rival");
