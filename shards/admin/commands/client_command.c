@@ -232,13 +232,10 @@ static void client_no_touch(struct gf_exec *x)
 static void client_durability(struct gf_exec *x)
 {
     const struct gf_session_exec *session = gf_session_of(x);
-    const struct gf_option *row;
+    const struct gf_option *row = gf_settings_find(GF_BYTES("durability"));
     struct gf_settings asked; /* nothing else of it is used */
     char why[256];
-    size_t count;
 
-    row = gf_settings_rows(&count);
-    row = gf_option_find(row, count, (struct gf_bytes)GF_BYTES("durability"));
     if (gf_option_parse(row, &asked, x->args->words[2], why, sizeof(why)) != GF_OK) {
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
         return;

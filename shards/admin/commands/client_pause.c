@@ -6,6 +6,7 @@
 #include "modules/trait.h"
 #include "shards/admin/commands/client_command.h"
 #include "shards/admin/commands/shared_state.h"
+#include "shards/base/partitions/keys.h"
 #include "shards/cluster/routing/blocked.h"
 #include "shards/cluster/routing/pause_call.h"
 #include "shards/cluster/routing/quiescence.h"
@@ -57,7 +58,9 @@ static void pause_propose(struct pause_fanout *pause)
         gf_pause_format(worker, status);
     if (pause->ends ||
         (worker->pause.until_ms != 0 && strcmp(status, worker->settings.client_pause_status) != 0))
-        gf_shared_propose_status(&pause->fanout, GF_PAUSE_OPTION, status);
+        gf_shared_propose_settings(&pause->fanout,
+                                   GF_WORDS(GF_BYTES("CONFIG"), GF_BYTES("SET"),
+                                            GF_BYTES(GF_PAUSE_OPTION), gf_bytes_of(status)));
     pause->has_proposed = true;
 }
 

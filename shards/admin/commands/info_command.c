@@ -60,10 +60,8 @@ void gf_info_option(const struct gf_report *report, const char *label, const cha
                     struct gf_buf *text)
 {
     char number[GF_SETTINGS_VALUE_SIZE];
-    size_t count;
-    const struct gf_option *rows = gf_settings_rows(&count);
     struct gf_bytes value =
-        gf_settings_value(report->settings, gf_option_find(rows, count, gf_bytes_of(name)), number);
+        gf_settings_value(report->settings, gf_settings_find(gf_bytes_of(name)), number);
 
     gf_info_line(text, "%s:%.*s", label, (int)value.size, value.data);
 }

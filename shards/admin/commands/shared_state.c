@@ -90,15 +90,6 @@ void gf_shared_propose_scripts(struct gf_fanout_command *fanout, const struct gf
         proposal_fill(fanout->conn->proposal, GF_PROPOSAL_BROADCAST, words, count);
 }
 
-void gf_shared_propose_status(struct gf_fanout_command *fanout, const char *option,
-                              const char *status)
-{
-    const struct gf_bytes set[] = {GF_BYTES("CONFIG"), GF_BYTES("SET"), gf_bytes_of(option),
-                                   gf_bytes_of(status)};
-
-    gf_shared_propose_settings(fanout, set, GF_COUNT(set));
-}
-
 bool gf_shared_note_status(struct gf_worker *worker, const char *option, const char *status)
 {
     if (!gf_shared_awaits_log(worker))

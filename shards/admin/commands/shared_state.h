@@ -32,12 +32,9 @@ void gf_shared_propose_libraries(struct gf_fanout_command *fanout, struct gf_byt
 void gf_shared_propose_scripts(struct gf_fanout_command *fanout, const struct gf_bytes *words,
                                uint32_t count);
 
-/* gf_shared_propose_status - a shared option that describes what the command has done on all cores.
- * Each core has called gf_shared_note_status in the step in which it did that. */
-void gf_shared_propose_status(struct gf_fanout_command *fanout, const char *option,
-                              const char *status);
-
-/* gf_shared_note_status - returns whether this core's option has the value now. */
+/* gf_shared_note_status - for a shared option that describes what a command does on all cores. Each
+ * core calls this in the step in which it does that; the command then proposes the setting. Returns
+ * whether this core's option has the value now. */
 bool gf_shared_note_status(struct gf_worker *worker, const char *option, const char *status);
 
 /* gf_shared_awaits_log - a shared setting or script counts only once the log commits it. */
