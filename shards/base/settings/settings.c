@@ -452,13 +452,13 @@ uint64_t gf_settings_clients_size(const struct gf_settings *settings)
 }
 
 /* Other characters would break the lines of CLUSTER NODES. */
-static bool is_host(struct gf_bytes text)
+bool gf_host_is_valid(struct gf_bytes host)
 {
-    for (size_t i = 0; i < text.size; i++) {
-        if (!isalnum((unsigned char)text.data[i]) && !memchr("-._:%", text.data[i], 5))
+    for (size_t i = 0; i < host.size; i++) {
+        if (!isalnum((unsigned char)host.data[i]) && !memchr("-._:%", host.data[i], 5))
             return false;
     }
-    return text.size <= GF_ANNOUNCED_HOST_MAX;
+    return host.size <= GF_ANNOUNCED_HOST_MAX;
 }
 
 static bool takes_host(const struct gf_option *row)
@@ -498,7 +498,7 @@ static int set_list(struct gf_settings *settings, const struct gf_option *row,
 int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
                     struct gf_bytes value, char *ret_why, size_t why_size)
 {
-    if (takes_host(row) && !is_host(value)) {
+    if (takes_host(row) && !gf_host_is_valid(value)) {
         snprintf(ret_why, why_size, "must be one address or host name");
         return GF_EINVAL;
     }

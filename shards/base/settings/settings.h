@@ -202,3 +202,6 @@ bool gf_settings_differ(const struct gf_settings *settings, const struct gf_sett
  */
 struct gf_buf gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *driver,
                                   struct gf_bytes old);
+
+/* gf_host_is_valid - it has only the characters of names and addresses. An empty one is valid. */
+bool gf_host_is_valid(struct gf_bytes host);

@@ -2,6 +2,7 @@
 #include "shards/cluster/peers/frame.h"
 
 #include "core/core.h"
+#include "shards/base/settings/settings.h"
 #include "shards/cluster/peers/host.h"
 
 #define HEADER_SIZE 3

@@ -1,17 +1,7 @@
 /* Host names and addresses. See host.h. */
 #include "shards/cluster/peers/host.h"
 
-#include <ctype.h>
 #include <stdio.h>
-
-bool gf_host_is_valid(struct gf_bytes host)
-{
-    for (size_t i = 0; i < host.size; i++) {
-        if (!isalnum((unsigned char)host.data[i]) && !memchr("-._:%", host.data[i], 5))
-            return false;
-    }
-    return host.size < GF_NODE_NAME_MAX;
-}
 
 bool gf_host_is_numeric(const char *host)
 {

@@ -6,8 +6,6 @@
 #include "core/bytes.h"
 #include "shards/base/partitions/view.h"
 
-/* gf_host_is_valid - it has only the characters of names and addresses. An empty one is valid. */
-bool gf_host_is_valid(struct gf_bytes host);
 bool gf_host_is_numeric(const char *host);
 bool gf_host_is_loopback(const char *ip);
 
