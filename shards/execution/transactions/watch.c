@@ -17,7 +17,6 @@
 
 /* WATCH under way: done when all cores have been asked. */
 struct watch_job {
-    struct gf_worker *worker;
     struct gf_conn *conn; /* pinned */
     const struct gf_command *command;
     uint32_t waiting;     /* tasks, and one while they are being started */
@@ -344,7 +343,6 @@ void gf_watch_add(struct gf_exec *x)
     struct gf_link *first = gf_list_peek_front(&conn->watches);
     uint64_t list = first ? watch_of(first)->list : ++worker->watch.lists;
 
-    job->worker = worker;
     job->conn = conn;
     job->command = x->command;
     job->discard = conn->reply.discard;

@@ -70,7 +70,6 @@ void gf_hints_apply_settings(struct gf_worker *worker)
 void gf_hints_init(struct gf_worker *worker)
 {
     worker->hints = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*worker->hints));
-    worker->hints->worker = worker;
 }
 
 void gf_hints_deinit(struct gf_worker *worker)

@@ -19,7 +19,6 @@ struct gf_hint_figures {
 };
 
 struct gf_hints {
-    struct gf_worker *worker;
     struct gf_event_sink sink;   /* of the captures */
     struct gf_capture *captures; /* that run or pause, the latest first; borrowed */
     struct gf_survey *survey;    /* NULL until there is a destination; owned */
