@@ -29,26 +29,20 @@ static struct gf_quarantine *current_of(const struct gf_worker *worker)
     return &worker->replay.quarantines[worker->replay.partition];
 }
 
-static struct gf_quarantined *lost_find(const struct gf_worker *worker, uint64_t db,
+static struct gf_quarantined *lost_find(const struct gf_worker *worker, uint32_t db,
                                         struct gf_bytes key)
 {
     uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
+    struct gf_key_node *node = gf_key_table_find(&current_of(worker)->by_hash, db, hash, key);
 
-    for (struct gf_named *at = gf_name_table_find(&current_of(worker)->by_hash, hash); at;
-         at = gf_name_table_next(at)) {
-        struct gf_quarantined *lost = gf_container(at, struct gf_quarantined, named);
-
-        if (lost->db == db && gf_bytes_equal(lost->key, key))
-            return lost;
-    }
-    return NULL;
+    return node ? gf_container(node, struct gf_quarantined, node) : NULL;
 }
 
 static void lost_free(struct gf_quarantine *partition, struct gf_quarantined *lost)
 {
     if (!lost)
         return;
-    gf_name_table_remove(&partition->by_hash, &lost->named);
+    gf_key_table_remove(&partition->by_hash, &lost->node);
     gf_list_remove(&lost->link);
     gf_free(GF_MEMORY_OTHER, lost);
 }
@@ -57,27 +51,25 @@ static void key_remove(struct gf_worker *worker, const struct gf_quarantined *lo
 {
     const struct gf_partition *partition = worker->replay.partitions[worker->replay.partition];
     struct gf_keyspace *keyspace =
-        lost->db < partition->databases_count ? partition->databases[lost->db] : NULL;
+        lost->node.db < partition->databases_count ? partition->databases[lost->node.db] : NULL;
     struct gf_object *object =
-        keyspace ? gf_keyspace_peek_key(keyspace, lost->named.hash, lost->key, 0) : NULL;
+        keyspace ? gf_keyspace_peek_key(keyspace, lost->node.named.hash, lost->node.key, 0) : NULL;
 
     if (object)
-        gf_keyspace_remove(keyspace, lost->named.hash, object);
+        gf_keyspace_remove(keyspace, lost->node.named.hash, object);
 }
 
 /* Returns false if it is no key of this partition. */
-static bool key_set_aside(struct gf_worker *worker, uint64_t db, struct gf_bytes key)
+static bool key_set_aside(struct gf_worker *worker, uint32_t db, struct gf_bytes key)
 {
     struct gf_quarantined *lost = lost_find(worker, db, key);
 
     if (gf_router_partition(&worker->server->router, key) != worker->replay.partition)
         return false;
     if (!lost) {
-        lost = gf_alloc(GF_MEMORY_OTHER, sizeof(*lost) + key.size);
-        *lost = (struct gf_quarantined){.db = db, .key = {(const char *)(lost + 1), key.size}};
-        memcpy(lost + 1, key.data, key.size);
-        gf_name_table_add(&current_of(worker)->by_hash, &lost->named,
-                          gf_keyspace_hash(worker->server->hash_seed, key));
+        lost = gf_key_node_create(sizeof(*lost), db,
+                                  gf_keyspace_hash(worker->server->hash_seed, key), key);
+        gf_key_table_add(&current_of(worker)->by_hash, &lost->node);
         gf_list_push_back(&current_of(worker)->keys, &lost->link);
     }
     key_remove(worker, lost);
@@ -91,13 +83,13 @@ struct call {
     const struct gf_command *command; /* NULL: it is not known here, and has no `keys` */
     const struct gf_bytes *words;
     uint32_t count;
-    uint64_t db;
-    uint64_t target_db; /* of its last key: MOVE and COPY can name another */
+    uint32_t db;
+    uint32_t target_db; /* of its last key: MOVE and COPY can name another */
     struct gf_keys keys;
 };
 
 /* Gives the number that a client's database has in memory. */
-static bool db_parse(const struct gf_worker *worker, struct gf_bytes word, uint64_t *ret_db)
+static bool db_parse(const struct gf_worker *worker, struct gf_bytes word, uint32_t *ret_db)
 {
     uint64_t db;
 
@@ -126,7 +118,7 @@ static void call_init(const struct gf_worker *worker, struct call *call)
     if (!gf_bytes_is(call->words[0], "MOVE") && !gf_bytes_is(call->words[0], "COPY"))
         return;
     for (uint32_t i = 1 + call->keys.count; i < call->count; i++) {
-        uint64_t db;
+        uint32_t db;
 
         if (db_parse(worker, call->words[i], &db))
             call->target_db = db;
@@ -200,7 +192,7 @@ static void databases_follow(const struct gf_worker *worker, const struct call *
 {
     struct gf_quarantine *partition = current_of(worker);
     bool flushes = gf_bytes_is(call->words[0], "FLUSHDB");
-    uint64_t a = 0, b = 0;
+    uint32_t a = 0, b = 0;
 
     if (!flushes && !(call->command && gf_bytes_is(call->words[0], "SWAPDB") &&
                       db_parse(worker, call->words[1], &a) && db_parse(worker, call->words[2], &b)))
@@ -209,10 +201,10 @@ static void databases_follow(const struct gf_worker *worker, const struct call *
         struct gf_quarantined *lost = gf_container(link, struct gf_quarantined, link);
 
         next = gf_list_next(&partition->keys, link);
-        if (flushes && lost->db == call->db)
+        if (flushes && lost->node.db == call->db)
             lost_free(partition, lost);
-        else if (lost->db == a || lost->db == b)
-            lost->db = a + b - lost->db;
+        else if (lost->node.db == a || lost->node.db == b)
+            lost->node.db = a + b - lost->node.db;
     }
 }
 
@@ -233,9 +225,9 @@ static void step_succeed(struct gf_worker *worker, const struct call *call)
     } else if (worker->replay.step->what == GF_ENTRY_VALUE) {
         const struct gf_partition *data = worker->replay.partitions[worker->replay.partition];
         struct gf_quarantined *lost = lost_find(worker, reader->seen.db, reader->value.key);
-        const struct gf_keyspace *keyspace = lost ? data->databases[lost->db] : NULL;
+        const struct gf_keyspace *keyspace = lost ? data->databases[lost->node.db] : NULL;
 
-        if (keyspace && gf_keyspace_peek_key(keyspace, lost->named.hash, lost->key, 0))
+        if (keyspace && gf_keyspace_peek_key(keyspace, lost->node.named.hash, lost->node.key, 0))
             lost_free(partition, lost);
     }
 }

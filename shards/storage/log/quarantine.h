@@ -12,14 +12,12 @@
 #include <stdint.h>
 
 #include "core/list.h"
-#include "shards/base/partitions/name_table.h"
+#include "shards/base/partitions/key_table.h"
 #include "shards/storage/log/replay.h"
 
 struct gf_quarantined {
-    struct gf_named named; /* first; with the key's hash */
+    struct gf_key_node node; /* first; SWAPDB changes its `db` */
     struct gf_link link;
-    uint64_t db;
-    struct gf_bytes key; /* lies behind this struct */
 };
 
 /* gf_quarantine_start - from now on all steps go through `guard`. */

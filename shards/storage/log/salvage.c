@@ -123,14 +123,14 @@ bool gf_salvage_note_crash(struct gf_worker *worker)
 static void key_give_up(struct gf_worker *worker, const struct gf_quarantined *lost,
                         struct gf_buf *lines)
 {
-    char *quoted = gf_alloc(GF_MEMORY_OTHER, GF_QUOTED_SIZE(lost->key.size));
-    uint32_t db = gf_hidden_exchange(worker->settings.databases, (uint32_t)lost->db);
+    char *quoted = gf_alloc(GF_MEMORY_OTHER, GF_QUOTED_SIZE(lost->node.key.size));
+    uint32_t db = gf_hidden_exchange(worker->settings.databases, lost->node.db);
 
-    gf_text_format(lines, "%u %s\n", db, gf_replay_quote(lost->key, quoted));
+    gf_text_format(lines, "%u %s\n", db, gf_replay_quote(lost->node.key, quoted));
     if (worker->replay.salvage->keys_logged++ < LOGGED_MAX)
         gf_log_line(GF_LOG_WARNING, "salvage: set aside in database %u: %s", db, quoted);
-    if (worker->durable.replicas && lost->db < worker->settings.databases + GF_HIDDEN_COUNT)
-        gf_record_evicted(worker, db, lost->key);
+    if (worker->durable.replicas && lost->node.db < worker->settings.databases + GF_HIDDEN_COUNT)
+        gf_record_evicted(worker, db, lost->node.key);
     gf_free(GF_MEMORY_OTHER, quoted);
 }
 

@@ -125,7 +125,7 @@ uint64_t gf_supply_wish(const struct gf_replay *replay, uint16_t partition)
     uint64_t wish = GF_WISH_EMPTY;
 
     while ((key = gf_quarantine_next(replay, partition, key)))
-        wish &= gf_wish_of(key->named.hash);
+        wish &= gf_wish_of(key->node.named.hash);
     return wish;
 }
 
@@ -135,7 +135,7 @@ void gf_supply_take(struct gf_replay *replay, const struct gf_supply_range *rang
 
     for (struct gf_quarantined *key = next; key; key = next) {
         next = gf_quarantine_next(replay, range->partition, key);
-        if (range_has(range, key->db, key->named.hash))
+        if (range_has(range, key->node.db, key->node.named.hash))
             gf_quarantine_release(replay, range->partition, key);
     }
 }
@@ -145,7 +145,7 @@ bool gf_supply_is_due(const struct gf_replay *replay, const struct gf_supply_ran
     const struct gf_quarantined *key = NULL;
 
     while ((key = gf_quarantine_next(replay, range->partition, key))) {
-        if (range_has(range, key->db, key->named.hash))
+        if (range_has(range, key->node.db, key->node.named.hash))
             return true;
     }
     return false;
