@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "core/alloc.h"
 #include "core/error.h"
 
 bool gf_text_take(struct gf_bytes *text, const char *prefix)
@@ -41,6 +42,13 @@ int gf_text_hex_value(char digit)
     if (digit >= 'A' && digit <= 'F')
         return digit - 'A' + 10;
     return -1;
+}
+
+char *gf_text_copy(const char *text)
+{
+    size_t size = strlen(text) + 1;
+
+    return memcpy(gf_alloc(GF_MEMORY_OTHER, size), text, size);
 }
 
 void gf_text_format(struct gf_buf *buf, const char *format, ...)

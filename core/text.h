@@ -32,6 +32,9 @@ bool gf_text_has_any(struct gf_bytes text, struct gf_bytes set);
 /* gf_text_hex_value - of a digit in either case: 0 .. 15; or -1. */
 int gf_text_hex_value(char digit);
 
+/* gf_text_copy - the caller frees it, as GF_MEMORY_OTHER. */
+char *gf_text_copy(const char *text);
+
 /* gf_text_format - appends, like gf_buf_add. */
 void gf_text_format(struct gf_buf *buf, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -9,6 +9,7 @@
 #include "core/assert.h"
 #include "core/daemon.h"
 #include "core/error.h"
+#include "core/text.h"
 #include "protocol/rdb/format.h"
 #include "shards/base/settings/destinations.h"
 #include "shards/base/settings/list_option.h"
@@ -221,13 +222,6 @@ void gf_settings_deinit(struct gf_settings *settings)
     gf_options_deinit(rows, GF_COUNT(rows), settings);
 }
 
-static char *text_copy(const char *text)
-{
-    size_t size = strlen(text) + 1;
-
-    return memcpy(gf_alloc(GF_MEMORY_OTHER, size), text, size);
-}
-
 void gf_settings_copy(struct gf_settings *to, const struct gf_settings *from)
 {
     *to = *from;
@@ -237,7 +231,7 @@ void gf_settings_copy(struct gf_settings *to, const struct gf_settings *from)
         } else if (rows[i].type == GF_OPTION_TEXT) {
             char **field = (char **)(void *)((char *)to + rows[i].offset);
 
-            *field = text_copy(*field);
+            *field = gf_text_copy(*field);
         }
     }
 }

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "core/text.h"
 #include "core/tls_context.h"
 #include "core/tls_psk.h"
 #include "shards/base/placement/client_ids.h"
@@ -250,10 +251,8 @@ static int choose_encryption(const struct choice *choice)
 
 static void set_text(char **option, const char *text)
 {
-    size_t size = strlen(text) + 1;
-
     gf_free(GF_MEMORY_OTHER, *option);
-    *option = memcpy(gf_alloc(GF_MEMORY_OTHER, size), text, size);
+    *option = gf_text_copy(text);
 }
 
 /* The default of `bind` would shut the peers out. protected-mode still keeps strangers out. */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "core/alloc.h"
+#include "core/text.h"
 #include "shards/cluster/peers/state.h"
 #include "shards/cluster/peers/wire.h"
 #include "shards/cluster/transport/state.h"
@@ -171,18 +172,13 @@ static const struct gf_driver_ops driver_ops = {
 
 /* ---- what arrives ---------------------------------------------------------------------------- */
 
-static char *text_copy(const char *text)
-{
-    return memcpy(gf_alloc(GF_MEMORY_OTHER, strlen(text) + 1), text, strlen(text) + 1);
-}
-
 static struct gf_session circuit_session(struct gf_worker *worker)
 {
     return (struct gf_session){
         .resp = 2,
         .is_circuit = true,
-        .peer = text_copy("relay:0"),
-        .local = text_copy("relay:0"),
+        .peer = gf_text_copy("relay:0"),
+        .local = gf_text_copy("relay:0"),
         .created_ms = gf_conn_turn_ms(worker),
         .active_ms = gf_conn_turn_ms(worker),
     };
@@ -196,8 +192,8 @@ static struct gf_session stream_session(const struct gf_relay *relay)
     struct gf_address local, peer;
 
     driver->ops->addresses(driver, relay->wire->socket.handle, &local, &peer);
-    session.local = text_copy(local.text);
-    session.peer = text_copy(peer.text);
+    session.local = gf_text_copy(local.text);
+    session.peer = gf_text_copy(peer.text);
     session.is_stream = true;
     return session;
 }

@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/text.h"
 #include "modules/row.h"
 #include "modules/trait.h"
 #include "shards/base/placement/local_map.h"
@@ -361,11 +362,6 @@ static void nothing_to_send(struct gf_op *op, int result)
     (void)result;
 }
 
-static char *text_copy(const char *text)
-{
-    return memcpy(gf_alloc(GF_MEMORY_OTHER, strlen(text) + 1), text, strlen(text) + 1);
-}
-
 struct gf_conn *gf_call_conn(struct gf_batch *batch, const struct gf_call *call)
 {
     struct gf_conn *conn = batch->lua_conn;
@@ -377,8 +373,8 @@ struct gf_conn *gf_call_conn(struct gf_batch *batch, const struct gf_call *call)
         conn->held = true;
         conn->flush.done = nothing_to_send;
         conn->session.authenticated = true;
-        conn->session.peer = text_copy("lua");
-        conn->session.local = text_copy("127.0.0.1:0");
+        conn->session.peer = gf_text_copy("lua");
+        conn->session.local = gf_text_copy("127.0.0.1:0");
         gf_list_init(&conn->requests);
         gf_list_init(&conn->watches);
     }

@@ -188,13 +188,6 @@ void gf_bridge_init(struct gf_bridge *bridge, struct gf_core *core, struct gf_op
     *bridge = (struct gf_bridge){.driver.ops = &driver_ops, .core = core, .wake = wake};
 }
 
-static char *address_create(void)
-{
-    static const char text[] = "internal:0";
-
-    return memcpy(gf_alloc(GF_MEMORY_OTHER, sizeof(text)), text, sizeof(text));
-}
-
 void gf_bridge_open(struct gf_bridge *bridge, struct gf_worker *worker, struct gf_op *wake)
 {
     struct gf_session session = gf_session_begin(worker);
@@ -202,8 +195,8 @@ void gf_bridge_open(struct gf_bridge *bridge, struct gf_worker *worker, struct g
     session.user = GF_USER_UNCHECKED;
     session.authenticated = session.is_internal = session.runs_own_commands = true;
     session.no_evict = true;
-    session.peer = address_create();
-    session.local = address_create();
+    session.peer = gf_text_copy("internal:0");
+    session.local = gf_text_copy("internal:0");
     gf_bridge_init(bridge, worker->core, wake);
     bridge->conn = gf_conn_open_on(worker, &bridge->driver, -1, &session);
 }
