@@ -28,7 +28,6 @@
 /* One key that the command has asked for. */
 struct copy {
     struct gf_key_node keyed; /* first */
-    struct copy *next;        /* in the order of fetching */
     struct copy *next_changed;
     struct gf_chain events; /* as @put has them; empty: it has not changed */
 };
@@ -48,7 +47,6 @@ struct copies {
     struct gf_keyspace_context context;
     struct gf_keyspace **databases; /* owned */
     struct gf_name_table table;
-    struct copy *first; /* owned */
     struct copy *changed;
     struct copy **changed_end;
     int64_t size;        /* its share of gf_maxmemory.copied */
@@ -75,8 +73,6 @@ static struct copy *copy_find(struct copies *copies, uint32_t db, struct gf_byte
     if (found)
         return gf_container(found, struct copy, keyed);
     copy = gf_key_node_create(sizeof(*copy), db, hash, key);
-    copy->next = copies->first;
-    copies->first = copy;
     gf_key_table_add(&copies->table, &copy->keyed);
     return copy;
 }
@@ -365,11 +361,11 @@ static void copies_init(struct copies *copies, struct gf_coordinator *c, const s
 static void copies_deinit(struct copies *copies)
 {
     uint64_t limit = copies->c->batch->hold.worker->settings.maxmemory;
+    uint32_t cursor = 0;
 
-    while (copies->first) {
-        struct copy *copy = copies->first;
+    for (struct gf_key_node *node; (node = gf_key_table_at(&copies->table, &cursor));) {
+        struct copy *copy = gf_container(node, struct copy, keyed);
 
-        copies->first = copy->next;
         gf_key_table_remove(&copies->table, &copy->keyed);
         gf_chain_clear(&copy->events);
         gf_free(GF_MEMORY_OTHER, copy);
