@@ -282,7 +282,7 @@ bool gf_access_is_spreading(const struct gf_worker *worker)
 static int content_write(struct gf_worker *worker)
 {
     int error = gf_access_file_write(&worker->access.file, worker->core->driver,
-                                     worker->settings.dir, content_of(worker), true);
+                                     worker->settings.dir, content_of(worker));
 
     worker->access.retry_ns = error == GF_OK ? 0 : worker->core->now_ns + RETRY_NS;
     return error;

@@ -101,9 +101,9 @@ static int whole_write(struct gf_access_file *file, struct gf_driver *driver, co
 }
 
 int gf_access_file_write(struct gf_access_file *file, struct gf_driver *driver, const char *dir,
-                         struct gf_access_content content, bool may_splice)
+                         struct gf_access_content content)
 {
-    bool is_spliced = may_splice && change_add(file, &content);
+    bool is_spliced = change_add(file, &content);
     int error;
 
     gf_access_content_deinit(&file->content);

@@ -29,10 +29,9 @@ struct gf_access_file {
 /* gf_access_file_read - gives the content with all changes; or GF_ENOENT, or another error. */
 int gf_access_file_read(struct gf_driver *driver, const char *dir, struct gf_buf *ret_content);
 
-/* gf_access_file_write - takes the content.
- * may_splice: no release that knows only `access` will read it. */
+/* gf_access_file_write - takes the content. */
 int gf_access_file_write(struct gf_access_file *file, struct gf_driver *driver, const char *dir,
-                         struct gf_access_content content, bool may_splice);
+                         struct gf_access_content content);
 
 /* gf_access_file_fold - moves the changes into `access`. If that fails, both files stay. */
 void gf_access_file_fold(struct gf_access_file *file, struct gf_driver *driver, const char *dir);
