@@ -50,6 +50,7 @@
 #include <stdint.h>
 
 #include "core/list.h"
+#include "core/pairing.h"
 #include "protocol/messages.h"
 #include "shards/base/partitions/claim.h"
 #include "shards/base/partitions/name_table.h"
@@ -77,7 +78,7 @@ struct gf_lock_partition {
     struct gf_list whole;    /* gf_lock_place.link of who wants all of it, or to hold its names */
     struct gf_list names;    /* ... of who only looks at names                         */
     struct gf_list due;      /* gf_lock_place.due_link of who is due, oldest first     */
-    struct gf_lock_wait *asleep[2]; /* heaps of who wants keys, and waits for something else:
+    struct gf_pairing *asleep[2]; /* heaps of who wants keys, and waits for something else:
                                        who changes them; who reads                   */
 };
 
@@ -98,7 +99,7 @@ struct gf_locks {
     uint32_t passes;                      /* before names that wait                     */
     int64_t passes_end;                   /* the last order that may still pass them */
     bool granting;                        /* who is ready is looked at                  */
-    struct gf_lock_wait *ready;           /* heap of who is to be looked at             */
+    struct gf_pairing *ready;             /* heap of who is to be looked at             */
     uint64_t now_ms;                      /* the core's clock, or earlier; its owner's  */
     int64_t arrivals;                     /* claims that ever had to wait               */
     uint64_t looks;                       /* at claims that waited: the work of releases */

@@ -5,84 +5,17 @@
 #include "core/assert.h"
 #include "shards/base/partitions/lock_key.h"
 
-/* ---- oldest first: pairing heaps ----------------------------------------------------------- */
-
-static void heap_link(struct gf_lock_wait **from, struct gf_lock_wait *wait)
-{
-    *from = wait;
-    if (wait)
-        wait->from = from;
-}
-
-static struct gf_lock_wait *heap_join(struct gf_lock_wait *a, struct gf_lock_wait *b)
-{
-    struct gf_lock_wait *older = a, *later = b;
-
-    if (!a || !b)
-        return a ? a : b;
-    if (b->order < a->order) {
-        older = b;
-        later = a;
-    }
-    heap_link(&later->sibling, older->child);
-    heap_link(&older->child, later);
-    return older;
-}
-
-static void heap_push(struct gf_lock_wait **heap, struct gf_lock_wait *wait)
-{
-    GF_ASSERT(!wait->child);
-    GF_ASSERT(!wait->sibling);
-    heap_link(heap, heap_join(*heap, wait));
-}
-
-/* Joins siblings in pairs, and then the pairs. That keeps the heap shallow. */
-static struct gf_lock_wait *heap_join_all(struct gf_lock_wait *rest)
-{
-    struct gf_lock_wait *pairs = NULL, *all = NULL;
-
-    while (rest) {
-        struct gf_lock_wait *one = rest, *other = rest->sibling;
-
-        rest = other ? other->sibling : NULL;
-        one->sibling = NULL;
-        if (other)
-            other->sibling = NULL;
-        one = heap_join(one, other);
-        one->sibling = pairs;
-        pairs = one;
-    }
-    while (pairs) {
-        struct gf_lock_wait *pair = pairs;
-
-        pairs = pair->sibling;
-        pair->sibling = NULL;
-        all = heap_join(all, pair);
-    }
-    return all;
-}
-
-/* The oldest of its children takes its place. */
-static void heap_remove(struct gf_lock_wait *wait)
-{
-    struct gf_lock_wait *heir = heap_join_all(wait->child);
-
-    if (heir)
-        heap_link(&heir->sibling, wait->sibling);
-    heap_link(wait->from, heir ? heir : wait->sibling);
-    wait->child = NULL;
-    wait->sibling = NULL;
-}
-
-static struct gf_lock_wait *heap_pop(struct gf_lock_wait **heap)
-{
-    struct gf_lock_wait *oldest = *heap;
-
-    heap_remove(oldest);
-    return oldest;
-}
-
 /* ---- who is looked at ---------------------------------------------------------------------- */
+
+static struct gf_lock_wait *listed_of(const struct gf_pairing *node)
+{
+    return gf_container(node, struct gf_lock_wait, node);
+}
+
+static bool is_older(const struct gf_pairing *a, const struct gf_pairing *b)
+{
+    return listed_of(a)->order < listed_of(b)->order;
+}
 
 /* Something has changed for the first of a queue. */
 static void look_at(struct gf_locks *locks, struct gf_lock_wait *first)
@@ -90,7 +23,7 @@ static void look_at(struct gf_locks *locks, struct gf_lock_wait *first)
     if (!first || first->listed)
         return;
     first->listed = true;
-    heap_push(&locks->ready, first);
+    gf_pairing_push(&locks->ready, &first->node, is_older);
 }
 
 /* Even if it sleeps: a placed claim may have passed it, and then it is not due any more. */
@@ -99,7 +32,7 @@ static void look_at_due(struct gf_locks *locks, const struct gf_lock_partition *
     struct gf_lock_wait *first = gf_lock_first_due(partition);
 
     if (first && first->listed) {
-        heap_remove(first);
+        (void)gf_pairing_remove(&first->node, is_older);
         first->listed = false;
     }
     look_at(locks, first);
@@ -117,10 +50,10 @@ static void partition_wake(struct gf_locks *locks, struct gf_lock_partition *par
     if (partition->held_names > 0 && partition->names_order < end)
         end = partition->names_order;
     for (uint32_t reads = partition->held_reads; reads <= 1; reads++) {
-        struct gf_lock_wait **asleep = &partition->asleep[reads];
+        struct gf_pairing **asleep = &partition->asleep[reads];
 
-        while (*asleep && (*asleep)->order < end)
-            heap_push(&locks->ready, heap_pop(asleep));
+        while (*asleep && listed_of(*asleep)->order < end)
+            gf_pairing_push(&locks->ready, gf_pairing_remove(*asleep, is_older), is_older);
     }
 }
 
@@ -157,7 +90,7 @@ struct gf_lock_wait *gf_lock_wait_next(struct gf_locks *locks)
     if (!locks->ready)
         return NULL;
     locks->looks++;
-    return heap_pop(&locks->ready);
+    return listed_of(gf_pairing_remove(locks->ready, is_older));
 }
 
 /* ---- due ----------------------------------------------------------------------------------- */
@@ -293,7 +226,8 @@ void gf_lock_wait_more(struct gf_locks *locks, struct gf_lock_wait *wait, bool d
     wait_set_due(locks, wait, due);
     wait->listed = wait_sleeps(locks, wait);
     if (wait->listed)
-        heap_push(&locks->partitions[claim->partitions[wait->stuck]].asleep[claim->reads], wait);
+        gf_pairing_push(&locks->partitions[claim->partitions[wait->stuck]].asleep[claim->reads],
+                        &wait->node, is_older);
 }
 
 void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, int64_t order,
@@ -335,7 +269,7 @@ void gf_lock_wait_end(struct gf_locks *locks, struct gf_lock_wait *wait)
 void gf_lock_wait_withdraw(struct gf_locks *locks, struct gf_lock_wait *wait)
 {
     if (wait->listed)
-        heap_remove(wait);
+        (void)gf_pairing_remove(&wait->node, is_older);
     wait->listed = true;
     gf_lock_wait_end(locks, wait);
 }

@@ -37,9 +37,7 @@ struct gf_lock_wait {
     int64_t order;                 /* of arrival; negated if `is_first`; plus GF_LOCK_UNPLACED */
     int64_t due_order;             /* in which it has become due; INT64_MAX: it is not */
     uint64_t since_ms;             /* gf_locks.now_ms when it came */
-    struct gf_lock_wait *child;    /* in a heap: the first of those that came later ... */
-    struct gf_lock_wait *sibling;  /* ... and the next of them                          */
-    struct gf_lock_wait **from;    /* ... and the pointer that leads to this one */
+    struct gf_pairing node;        /* while it is listed */
     bool in_conflict;              /* it is to be refused (lock_refuse.c)               */
     bool listed;                   /* it is ready, or sleeps                            */
     uint32_t stuck;                /* index of the entry that it waits for              */

@@ -74,13 +74,13 @@ enum gf_publication_kind {
 struct gf_publish_leg {
     struct gf_message message;
     struct gf_publication *publication;
-    struct gf_link link;             /* the queue of the core that delivers */
-    uint64_t sequence;               /* its place in that queue               */
-    uint64_t due_turn;               /* when it leaves the fence             */
-    bool batched;                    /* BCAST: delivered, in a batch         */
-    uint64_t receivers;              /* subscriptions that it reached         */
-    struct gf_publish_leg *later[2]; /* in gf_publish_order: its children in the heap ... */
-    struct gf_publish_leg *behind;   /* ... and the next of its list */
+    struct gf_link link;           /* the queue of the core that delivers */
+    uint64_t sequence;             /* its place in that queue               */
+    uint64_t due_turn;             /* when it leaves the fence             */
+    bool batched;                  /* BCAST: delivered, in a batch         */
+    uint64_t receivers;            /* subscriptions that it reached         */
+    struct gf_pairing node;        /* in gf_publish_order, if it is the first of its list ... */
+    struct gf_publish_leg *behind; /* ... and the next of that list */
 };
 
 /* One message. Made and freed by its home core; others read it while they have a leg of it. */

@@ -7,30 +7,19 @@
 #define COLLECTED_SIZE_MAX (8u << 20)
 #define PAUSE_NS 200000u
 
-/* Legs of one moment come from one core, and so have arrived in their order. */
-static bool leg_is_before(const struct gf_publish_leg *a, const struct gf_publish_leg *b)
+static struct gf_publish_leg *leg_of(const struct gf_pairing *node)
 {
+    return node ? gf_container(node, struct gf_publish_leg, node) : NULL;
+}
+
+/* Legs of one moment come from one core, and so have arrived in their order. */
+static bool is_before(const struct gf_pairing *one, const struct gf_pairing *other)
+{
+    const struct gf_publish_leg *a = leg_of(one), *b = leg_of(other);
     struct gf_moment ours = a->publication->moment, theirs = b->publication->moment;
 
     return gf_moment_is_before(ours, theirs) ||
            (!gf_moment_is_before(theirs, ours) && a->sequence < b->sequence);
-}
-
-static struct gf_publish_leg *heaps_join(struct gf_publish_leg *a, struct gf_publish_leg *b)
-{
-    struct gf_publish_leg *root, **end = &root;
-
-    while (a && b) {
-        struct gf_publish_leg *first = leg_is_before(a, b) ? a : b;
-
-        b = first == a ? b : a;
-        a = first->later[1];
-        first->later[1] = first->later[0];
-        *end = first;
-        end = &first->later[0];
-    }
-    *end = a ? a : b;
-    return root;
 }
 
 static size_t size_of(const struct gf_publish_leg *leg)
@@ -54,10 +43,11 @@ static void watermark_tell(struct gf_worker *worker, struct gf_fanout *round)
 static bool is_due(const struct gf_publish_order *order, struct gf_moment reached,
                    struct gf_moment watermark)
 {
-    struct gf_moment moment = order->first->publication->moment;
+    const struct gf_publish_leg *leg = leg_of(order->first);
+    struct gf_moment moment = leg->publication->moment;
 
     return order->size > COLLECTED_SIZE_MAX || !gf_moment_is_before(reached, moment) ||
-           (order->first->sequence <= order->sequence && !gf_moment_is_before(watermark, moment));
+           (leg->sequence <= order->sequence && !gf_moment_is_before(watermark, moment));
 }
 
 static void round_done(struct gf_worker *worker, struct gf_fanout *round)
@@ -70,9 +60,11 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *round)
         if (gf_moment_is_before(order->watermarks[core], watermark))
             watermark = order->watermarks[core];
     }
-    while ((leg = order->first) && is_due(order, reached, watermark)) {
+    while ((leg = leg_of(order->first)) && is_due(order, reached, watermark)) {
         reached = leg->publication->moment;
-        order->first = heaps_join(heaps_join(leg->later[0], leg->later[1]), leg->behind);
+        (void)gf_pairing_remove(&leg->node, is_before);
+        if (leg->behind)
+            gf_pairing_push(&order->first, &leg->behind->node, is_before);
         if (order->last[leg->message.home] == leg)
             order->last[leg->message.home] = NULL;
         order->size -= size_of(leg);
@@ -121,10 +113,10 @@ bool gf_publish_order_takes(struct gf_worker *worker, struct gf_publish_leg *leg
         order->pause.fired = pause_fired;
         gf_core_defer(worker->core, GF_PHASE_WORK, &order->begin);
     }
-    if (*last && leg_is_before(*last, leg)) /* as a rule, so the heap has one list for each core */
+    if (*last && is_before(&(*last)->node, &leg->node)) /* as a rule */
         (*last)->behind = leg;
     else
-        order->first = heaps_join(order->first, leg);
+        gf_pairing_push(&order->first, &leg->node, is_before);
     *last = leg;
     order->size += size_of(leg);
     return true;

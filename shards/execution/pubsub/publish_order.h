@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "core/core.h"
+#include "core/pairing.h"
 #include "shards/base/partitions/moment.h"
 #include "shards/storage/log/fanout.h"
 
@@ -24,10 +25,10 @@ struct gf_worker;
 
 /* Of one core. Zeroed: empty. While it has legs, a round is under way or due. */
 struct gf_publish_order {
-    struct gf_publish_leg *first; /* a skew heap of sorted lists, by their first legs; or NULL */
-    size_t size;                  /* bytes of their publications */
-    struct gf_op begin;           /* of the next round ... */
-    struct gf_timer pause;        /* ... if the last one has stopped at a watermark */
+    struct gf_pairing *first; /* a heap of sorted lists, by their first legs */
+    size_t size;              /* bytes of their publications */
+    struct gf_op begin;       /* of the next round ... */
+    struct gf_timer pause;    /* ... if the last one has stopped at a watermark */
     struct gf_fanout round;
     uint64_t sequence; /* of the last leg that arrived before it */
     struct gf_moment watermarks[GF_CORES_MAX];
