@@ -142,7 +142,7 @@ static bool whole_store(struct copies *copies, const struct gf_parcel *parcel,
                         struct gf_parcel_place place)
 {
     const struct gf_object *object;
-    struct gf_hold_pace pace;
+    struct gf_pace pace;
 
     place.pace = gf_hold_pace_init(&pace, &copies->c->batch->hold);
     if (!gf_parcel_store(parcel, &place, NULL))
@@ -296,7 +296,7 @@ static void copy_put(struct copies *copies, struct copy *copy)
     struct gf_object *object =
         gf_keyspace_peek_key(place.keyspace, copy->keyed.named.hash, place.key, place.now_ms);
     struct gf_chain parcel = {0};
-    struct gf_hold_pace pace;
+    struct gf_pace pace;
     struct gf_chain *out;
 
     if (object && copies->context.lrm) /* the change is its use, and @get was none */
@@ -382,16 +382,6 @@ static void copies_deinit(struct copies *copies)
     copies_book(copies, -copies->size);
 }
 
-/* The command's pace is its hold's, so that it pauses like one on real keys. */
-static void exec_pause(struct gf_pace *pace)
-{
-    struct gf_hold *hold = &gf_container(pace, struct copies, apart.x.pace)->c->batch->hold;
-
-    if (gf_slice_is_over(&hold->slice))
-        gf_hold_yield(hold, 0);
-    gf_slice_wind(hold->worker, pace);
-}
-
 /* The reply is built beside the call's, because a node may still refuse a key. */
 static bool answer_may_grow(struct gf_reply_budget *answer, size_t size)
 {
@@ -419,7 +409,7 @@ static void command_run(struct copies *copies, struct gf_wait *wait)
     run->in_script = call->in_script;
     run->wait = wait;
     copies->answer.allows = answer_may_grow;
-    copies->apart = (struct gf_apart){.events = &copies->events, .pause = exec_pause};
+    copies->apart = (struct gf_apart){.events = &copies->events, .pause = gf_hold_pause};
     gf_caller_reply(&run->caller, &copies->reply, &copies->answer.chain);
     gf_run_apart(worker, run, &copies->apart);
 }

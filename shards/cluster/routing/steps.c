@@ -161,7 +161,7 @@ static bool goes_in_pieces(const struct step *step, const struct gf_parcel_place
 
 static bool get_step(const struct step *step)
 {
-    struct gf_hold_pace pace;
+    struct gf_pace pace;
     struct gf_parcel_place place;
     const struct gf_object *object;
     struct gf_chain parcel = {0};
@@ -276,7 +276,7 @@ static bool put_step(const struct step *step)
 {
     struct gf_hold *hold = &step->batch->hold;
     struct gf_loader loader = gf_loader_of(step->words[step->count > 1]);
-    struct gf_hold_pace pace;
+    struct gf_pace pace;
     struct gf_parcel_place place;
     const struct gf_edit_cause cause = gf_undo_cause_of(hold);
     struct gf_exec x = {.events = &step->worker->events.events};

@@ -69,18 +69,6 @@ bool gf_readers_end_queued(struct gf_conn *conn)
     return tracks;
 }
 
-static struct gf_tracked *tracked_create(uint64_t hash, struct gf_bytes key)
-{
-    struct gf_tracked *tracked = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*tracked) + key.size);
-    char *bytes = (char *)(tracked + 1);
-
-    if (key.size > 0)
-        memcpy(bytes, key.data, key.size);
-    tracked->node =
-        (struct gf_key_node){.named.hash = hash, .key = {.data = bytes, .size = key.size}};
-    return tracked;
-}
-
 static void tracked_add(struct gf_partition *partition, struct gf_tracked *tracked,
                         struct gf_reader reader)
 {
@@ -112,7 +100,7 @@ static void remember_key(struct gf_worker *worker, struct gf_bytes key, struct g
     gf_core_assert_here(partition->owner);
     found = gf_key_table_find(&partition->tracked, 0, hash, key);
     if (!found) {
-        found = &tracked_create(hash, key)->node;
+        found = gf_key_node_create(sizeof(struct gf_tracked), 0, hash, key);
         gf_key_table_add(&partition->tracked, found);
     }
     tracked_add(partition, gf_container(found, struct gf_tracked, node), reader);

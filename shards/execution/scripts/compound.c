@@ -16,7 +16,7 @@
 static void result_take(struct gf_compound *compound, struct gf_chain *chain)
 {
     struct gf_buf *result = &compound->result;
-    struct gf_hold_pace hold_pace;
+    struct gf_pace hold_pace;
     struct gf_pace *pace = gf_hold_pace_init(&hold_pace, &compound->batch->hold);
 
     if (gf_chain_is_cut(chain) || gf_buf_try_reserve(result, gf_chain_size(chain)) != GF_OK) {

@@ -146,13 +146,10 @@ void gf_hold_wait(struct gf_hold *hold);
 /* gf_hold_offer - pause, and let the values of its keys go to disk (gf_txn_offer). */
 void gf_hold_offer(struct gf_hold *hold);
 
-/* A pace (modules/pace.h) that yields when the hold's slice is over. */
-struct gf_hold_pace {
-    struct gf_pace pace;
-    struct gf_hold *hold;
-};
-
-struct gf_pace *gf_hold_pace_init(struct gf_hold_pace *pace, struct gf_hold *hold);
+/* gf_hold_pause - the `pause` of a pace (modules/pace.h): yields if the running hold's slice is
+ * over. gf_hold_pace_init - returns such a pace. */
+void gf_hold_pause(struct gf_pace *pace);
+struct gf_pace *gf_hold_pace_init(struct gf_pace *pace, struct gf_hold *hold);
 
 /* gf_hold_prepare - gf_txn_prepare; it may use its keys again afterwards.
  * gf_hold_discard - the same for gf_txn_discard. */

@@ -201,20 +201,21 @@ void gf_hold_offer(struct gf_hold *hold)
     gf_free(GF_MEMORY_OTHER, offers);
 }
 
-static void pace_pause(struct gf_pace *pace)
+void gf_hold_pause(struct gf_pace *pace)
 {
-    struct gf_hold *hold = gf_container(pace, struct gf_hold_pace, pace)->hold;
+    struct gf_slice *running = gf_worker_of(gf_core_here())->slicing.running;
+    struct gf_hold *hold = gf_container(running, struct gf_hold, slice);
 
     if (gf_slice_is_over(&hold->slice))
         gf_hold_yield(hold, 0);
     gf_slice_wind(hold->worker, pace);
 }
 
-struct gf_pace *gf_hold_pace_init(struct gf_hold_pace *pace, struct gf_hold *hold)
+struct gf_pace *gf_hold_pace_init(struct gf_pace *pace, struct gf_hold *hold)
 {
-    *pace = (struct gf_hold_pace){.pace.pause = pace_pause, .hold = hold};
-    gf_slice_wind(hold->worker, &pace->pace);
-    return &pace->pace;
+    *pace = (struct gf_pace){.pause = gf_hold_pause};
+    gf_slice_wind(hold->worker, pace);
+    return pace;
 }
 
 /* A closed hold that meets an intent cannot be placed. If it announced its own keys at once, the

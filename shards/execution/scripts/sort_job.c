@@ -32,20 +32,6 @@ static bool wanted_add(void *context, struct gf_bytes key)
     return wanted->count < WANTED_KEYS || wanted_lock(wanted);
 }
 
-struct paced_exec {
-    struct gf_exec x;
-    struct gf_hold *hold;
-};
-
-static void exec_pause(struct gf_pace *pace)
-{
-    struct gf_hold *hold = gf_container(pace, struct paced_exec, x.pace)->hold;
-
-    if (gf_slice_is_over(&hold->slice))
-        gf_hold_yield(hold, 0);
-    gf_slice_wind(hold->worker, pace);
-}
-
 /* Returns whether the hold has all that the call may use. */
 static bool keys_lock(struct wanted *wanted, const struct gf_call *call, struct gf_hold_key first)
 {
@@ -55,18 +41,16 @@ static bool keys_lock(struct wanted *wanted, const struct gf_call *call, struct 
     struct gf_chain nowhere = {0};
     struct gf_reply reply;
     struct gf_args args;
-    struct paced_exec paced = {
-        .x = {.args = &args, .reply = &reply, .command = call->command, .pace.pause = exec_pause},
-        .hold = wanted->hold,
-    };
+    struct gf_exec x = {
+        .args = &args, .reply = &reply, .command = call->command, .pace.pause = gf_hold_pause};
 
     if (!keyspace)
         return true;
     gf_args_init(&args, call->words, call->words_count);
     gf_reply_init(&reply, &nowhere, call->caller.resp);
     reply.discard = true;
-    gf_slice_wind(worker, &paced.x.pace);
-    return gf_sort_keys_visit(&paced.x, gf_keyspace_peek(keyspace, first.hash, call->words[1], 0),
+    gf_slice_wind(worker, &x.pace);
+    return gf_sort_keys_visit(&x, gf_keyspace_peek(keyspace, first.hash, call->words[1], 0),
                               wanted->count_max, wanted_add, wanted) &&
            wanted_lock(wanted);
 }
