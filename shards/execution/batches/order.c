@@ -6,7 +6,6 @@
 #include "modules/trait.h"
 #include "shards/base/placement/directory.h"
 #include "shards/execution/batches/batching.h"
-#include "shards/execution/jobs/request_run.h"
 #include "shards/execution/requests/waves.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -184,58 +183,10 @@ void gf_order_note(struct gf_conn_order *order, const struct gf_command *command
     order->is_awaited = true;
 }
 
-static bool marker_run(struct gf_worker *worker, struct gf_request *request)
-{
-    (void)worker;
-    (void)request;
-    return true;
-}
-
-static void marker_done(struct gf_worker *worker, struct gf_errand *errand)
-{
-    (void)worker;
-    gf_free(GF_MEMORY_OTHER, errand);
-}
-
-/* A request without a reply, which is under way until the disk has the connection's writes. */
-static void marker_add(struct gf_conn *conn)
-{
-    struct gf_request *request = gf_request_acquire(conn, NULL);
-
-    gf_batching_close(conn);
-    request->position = conn->order.position;
-    request->errand = gf_alloc(GF_MEMORY_OTHER, sizeof(*request->errand));
-    *request->errand = (struct gf_errand){marker_run, marker_done, .pipelined = true};
-    gf_request_line_up(request);
-    gf_order_note(&conn->order, NULL, 0);
-    conn->order.is_loose = true;
-    conn->order.first_serial = 0; /* no job would wait for that write */
-    gf_request_run_here(conn->worker, request);
-}
-
 void gf_order_expect(struct gf_conn *conn, bool has_more)
 {
     conn->order.is_followed =
         (has_more || conn->requests_count > 0) && !conn->worker->layout.splits_keys;
-}
-
-void gf_order_look_back(struct gf_conn *conn, const struct gf_ahead *ahead, bool runs_at_once)
-{
-    const struct gf_worker *worker = conn->worker;
-    const struct gf_command *command = ahead->command;
-
-    if (worker->core->count == 1 || worker->layout.splits_keys || is_exempt(conn)) {
-        conn->order.position = 0;
-        return;
-    }
-    if (runs_at_once || !command ||
-        (!gf_command_is_exec(command) && (conn->transaction || (command->flags & GF_HOME))))
-        return;
-    if (conn->order.position > worker->durable.settled &&
-        !gf_record_is_replicated(&worker->record) && /* a failover keeps no such order anyway */
-        worker->settings.pipeline_order != GF_PIPELINE_KEYS)
-        marker_add(conn);
-    conn->order.position = 0;
 }
 
 static __attribute__((noinline)) bool may_follow(struct gf_conn *conn, const struct gf_ahead *ahead)

@@ -47,10 +47,6 @@ enum gf_order_verdict gf_order_admit(struct gf_conn *conn, struct gf_ahead *ahea
  * more bytes have come. */
 void gf_order_expect(struct gf_conn *conn, bool has_more);
 
-/* gf_order_look_back - before a command, if conn->order.position is set. Earlier writes that ran at
- * once may still have their commit under way. */
-void gf_order_look_back(struct gf_conn *conn, const struct gf_ahead *ahead, bool runs_at_once);
-
 /* gf_order_started - the command has run or is under way, and there are requests or waves. */
 void gf_order_started(struct gf_conn *conn, const struct gf_ahead *ahead);
 

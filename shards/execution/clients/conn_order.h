@@ -17,7 +17,6 @@ struct gf_conn_order {
     uint64_t fed_hash;     /* of a key that one of its rows may fill for a pop; or 0 */
     uint64_t first_serial; /* of the set that has the first of its requests, if any has */
     uint64_t rider_serial; /* of the last set that has carried one of its requests */
-    uint64_t position;     /* of this core's log, behind a write that ran at once; or 0 */
     bool was_split;        /* its last split command went into the batches of several cores */
 };
 

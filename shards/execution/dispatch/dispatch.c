@@ -237,7 +237,7 @@ static inline uint32_t run_some(struct gf_conn *conn, const struct gf_ahead *ahe
             return 1;
     }
     if (!owner && ahead->here && conn->batched_count == 0 &&
-        gf_locks_free(&worker->locks, ahead->partition))
+        !gf_must_be_row(worker, ahead->command) && gf_locks_free(&worker->locks, ahead->partition))
         owner = worker;
     if (GF_LIKELY(owner != NULL))
         return gf_execute(conn, owner, ahead, words, conn->order.waves ? 1 : count);
@@ -272,8 +272,6 @@ static uint32_t run_ahead(struct gf_conn *conn, const char *data, uint32_t count
 
         if (GF_UNLIKELY(conn->held || conn->state != GF_CONN_OPEN))
             break;
-        if (GF_UNLIKELY(conn->order.position != 0))
-            gf_order_look_back(conn, ahead, ahead->here && way != WAY_BATCH && !is_under_way(conn));
         if (GF_UNLIKELY(is_under_way(conn))) {
             enum gf_order_verdict verdict;
 

@@ -129,8 +129,8 @@ static struct gf_worker *owner_at_hand(struct gf_conn *conn, const struct gf_ahe
     if (ahead->command->flags & GF_CURSOR)
         return NULL;
     if (plan->core == worker->core->id)
-        return conn->batched_count == 0 && gf_plan_is_free(plan, &worker->locks) &&
-                       !is_long(conn, ahead, words)
+        return conn->batched_count == 0 && !gf_must_be_row(worker, ahead->command) &&
+                       gf_plan_is_free(plan, &worker->locks) && !is_long(conn, ahead, words)
                    ? worker
                    : NULL;
     if (ahead->located || plan->keys_count == 0 || ahead->parsed.size > GF_REQUEST_LARGE ||

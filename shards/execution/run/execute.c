@@ -530,11 +530,8 @@ execute(struct gf_conn *conn, const struct gf_caller *caller, struct gf_worker *
         else
             gf_answer_parked(conn, request);
     }
-    if (GF_UNLIKELY(run.position != 0) && (!caller->hasty || gf_command_is_strict(run.command))) {
+    if (GF_UNLIKELY(run.position != 0) && (!caller->hasty || gf_command_is_strict(run.command)))
         conn->position = run.position > conn->position ? run.position : conn->position;
-        if (run.command->flags & GF_WRITE)
-            conn->order.position = run.position;
-    }
     if (GF_UNLIKELY(run.postponed))
         worker->request_hooks->postpone(conn, worker, ahead, words);
     else if (GF_UNLIKELY(run.duration_ns >= worker->notable_ns))
@@ -573,7 +570,9 @@ static inline struct gf_worker *plain_owner_of(const struct gf_conn *conn,
                      !gf_locks_free_key(&owner->locks, ahead->partition, ahead->key_hash)) ||
                     !gf_admit_may_skip(worker->attention | conn->attention | owner->attention,
                                        ahead->command, ahead->parsed.words_count) ||
-                    gf_command_is_strict(ahead->command) || ahead->parsed.size > GF_CONN_IN_LARGE))
+                    gf_command_is_strict(ahead->command) ||
+                    gf_must_be_row(worker, ahead->command) ||
+                    ahead->parsed.size > GF_CONN_IN_LARGE))
         return NULL;
     return owner;
 }

@@ -79,6 +79,13 @@ void gf_run_apart(struct gf_worker *worker, struct gf_run *run, struct gf_apart 
 /* gf_run_count - enters such a run in the statistics, once it is known to be the answer. */
 void gf_run_count(struct gf_worker *worker, const struct gf_run *run, const struct gf_apart *apart);
 
+/* gf_must_be_row - no epoch orders this write before later ones on other cores. So they must find
+ * it under way until the disk has it. A macro, because this header cannot see the worker. */
+#define gf_must_be_row(worker, command)                                                            \
+    (GF_UNLIKELY((worker)->durable.sync || ((worker)->attention & GF_ATTENTION_LOADING)) &&        \
+     ((command)->flags & GF_WRITE) && (worker)->core->count > 1 &&                                 \
+     !gf_record_is_replicated(&(worker)->record))
+
 /* gf_execute - runs an admitted request at once, and answers in order. The plain commands behind it
  * follow, as long as their keys are free and at hand.
  *
