@@ -13,7 +13,6 @@
 #include "shards/engine.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/listener.h"
-#include "shards/execution/pubsub/monitor.h"
 #include "shards/execution/pubsub/publish.h"
 #include "shards/execution/script_store/catalog.h"
 #include "shards/execution/scripts/scripts.h"
@@ -96,10 +95,9 @@ bool gf_shutdown_is_quiet(const struct gf_worker *worker)
            gf_searches_are_quiet(worker) && worker->requests_live == 0 &&
            gf_list_empty(&worker->scripts->batches) && worker->partition_tasks_live == 0 &&
            worker->waiting.alive == 0 && worker->handovers_live == 0 && !worker->pressure.out &&
-           gf_monitors_quiet(worker) && gf_deliveries_quiet(worker) &&
-           gf_mesh_is_flushed(worker->core) && gf_catalog_is_quiet(worker) &&
-           gf_locks_idle(&worker->locks) && gf_source_is_quiet(worker) &&
-           gf_couriers_are_quiet(worker) && log_is_quiet(worker);
+           gf_deliveries_quiet(worker) && gf_mesh_is_flushed(worker->core) &&
+           gf_catalog_is_quiet(worker) && gf_locks_idle(&worker->locks) &&
+           gf_source_is_quiet(worker) && gf_couriers_are_quiet(worker) && log_is_quiet(worker);
 }
 
 /* Clients have had their time. A log that has no place on the disk may never get one. */

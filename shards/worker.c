@@ -377,7 +377,6 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     worker->txn_hooks = &gf_loan_txn_hooks;
     worker->library_hooks = &library_hooks;
     worker->catalog = gf_catalog_create(worker);
-    gf_monitors_init(worker);
     gf_pubsub_init(worker);
     gf_locks_init(&worker->locks, server->router.partitions_count);
     worker->locks.intents = &server->intents;
@@ -443,7 +442,6 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_durable_stop(worker);
     gf_tick_stop(worker);
     gf_background_destroy(worker->background);
-    gf_monitors_deinit(worker);
     gf_tracking_deinit(worker);
     gf_taps_deinit(worker);
     gf_notify_deinit(worker);

@@ -183,7 +183,6 @@ struct gf_worker {
     const struct gf_memory_hooks *memory_hooks;
 
     /* Of pubsub/, script_store/ and scripts/; all owned. */
-    struct gf_monitors *monitors;  /* MONITOR */
     struct gf_trackings *tracking; /* client-side caching */
     struct gf_notify *notify;      /* keyspace notifications */
     struct gf_pubsub *pubsub;      /* subscriptions, and messages for them */

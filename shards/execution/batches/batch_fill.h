@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/reserve.h"
+#include "shards/base/partitions/moment.h"
 #include "shards/base/placement/directory.h"
 #include "shards/execution/batches/batch_set.h"
 #include "shards/execution/batches/batching.h"

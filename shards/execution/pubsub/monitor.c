@@ -2,61 +2,20 @@
 #include "shards/execution/pubsub/monitor.h"
 
 #include <stdio.h>
+#include <string.h>
 
-#include "core/alloc.h"
-#include "core/assert.h"
 #include "core/core.h"
 #include "core/reserve.h"
 #include "shards/execution/clients/auth.h"
 #include "shards/execution/clients/conn.h"
-#include "shards/execution/clients/conn_log.h"
 #include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/dispatch/session.h"
+#include "shards/execution/pubsub/pubsub.h"
 #include "shards/execution/requests/words.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 /* ---- who monitors -------------------------------------------------------------------------- */
-
-/* A monitor of core `core` came or went. */
-static void monitors_count(struct gf_worker *worker, uint16_t core, int by)
-{
-    struct gf_monitors *monitors = worker->monitors;
-
-    GF_ASSERT(by > 0 || monitors->counts[core] > 0);
-    monitors->counts[core] += (uint32_t)by;
-    monitors->total += (uint32_t)by;
-    if (monitors->counts[core] == 0) {
-        /* Nobody waits for these any more; one who comes later must not get them. */
-        gf_chain_clear(&monitors->batches[core].lines);
-        monitors->batches[core].lost = false;
-    }
-    if (monitors->total > 0)
-        worker->attention |= GF_ATTENTION_MONITOR;
-    else
-        worker->attention &= ~(uint32_t)GF_ATTENTION_MONITOR;
-}
-
-static void gone_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
-{
-    monitors_count(worker, fanout->home->core->id, -1);
-}
-
-static void gone_done(struct gf_worker *worker, struct gf_fanout *fanout)
-{
-    worker->monitors->fanouts_live--;
-    gf_free(GF_MEMORY_OTHER, fanout);
-}
-
-/* One monitor of this core less: tell everybody. */
-static void monitors_announce_gone(struct gf_worker *worker)
-{
-    struct gf_fanout *fanout = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*fanout));
-
-    fanout->on_core = gone_on_core;
-    fanout->done = gone_done;
-    worker->monitors->fanouts_live++;
-    gf_fanout_start(worker, fanout);
-}
 
 void gf_monitor_remove(struct gf_conn *conn)
 {
@@ -65,17 +24,19 @@ void gf_monitor_remove(struct gf_conn *conn)
     conn->session.monitor = false;
     conn->attention &= ~(uint32_t)GF_ATTENTION_MONITORING;
     gf_list_remove(&conn->monitor_link);
-    monitors_announce_gone(conn->worker);
+    atomic_fetch_sub(&conn->worker->audience.monitors, 1);
 }
 
 static void monitor_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    monitors_count(worker, fanout->worker->core->id, 1);
+    (void)fanout;
+    worker->attention |= GF_ATTENTION_MONITOR;
 }
 
 /* All cores write lines for it from now on; it is told so before the first. */
 static void monitor_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
+    struct gf_pubsub *pubsub = fanout->worker->pubsub;
     struct gf_conn *conn = fanout->conn;
 
     gf_reply_ok(reply);
@@ -83,13 +44,15 @@ static void monitor_answer(struct gf_fanout_command *fanout, struct gf_reply *re
         return;
     conn->session.monitor = true;
     conn->attention |= GF_ATTENTION_MONITORING;
-    gf_list_push_back(&fanout->worker->monitors->conns, &conn->monitor_link);
+    if (gf_list_empty(&pubsub->monitors))
+        pubsub->monitors_since = pubsub->sequence;
+    gf_list_push_back(&pubsub->monitors, &conn->monitor_link);
 }
 
 static void monitor_deinit(struct gf_fanout_command *fanout)
 {
     if (!fanout->conn->session.monitor)
-        monitors_announce_gone(fanout->worker); /* hung up before it began */
+        atomic_fetch_sub(&fanout->worker->audience.monitors, 1); /* hung up before it began */
 }
 
 static const struct gf_fanout_command_kind monitor_kind = {
@@ -101,94 +64,38 @@ static const struct gf_fanout_command_kind monitor_kind = {
 
 static void monitor(struct gf_exec *x)
 {
-    if (gf_session_of(x)->conn->session.monitor)
+    if (gf_session_of(x)->conn->session.monitor) {
         gf_reply_ok(x->reply);
-    else
-        gf_fanout_command_start(gf_fanout_command_create(x, &monitor_kind));
+        return;
+    }
+    atomic_fetch_add(&gf_session_of(x)->worker->audience.monitors, 1);
+    gf_fanout_command_start(gf_fanout_command_create(x, &monitor_kind));
 }
 
 /* ---- delivery ------------------------------------------------------------------------------ */
 
-/* Appends `lines`, sealed, to what every monitor of this core is sent. */
-static void monitors_deliver(struct gf_worker *worker, const struct gf_chain *lines)
+static void monitors_deliver(struct gf_worker *worker, struct gf_bytes text, bool is_lost)
 {
-    const struct gf_list *conns = &worker->monitors->conns;
-    struct gf_link *link = gf_list_peek_front(conns);
+    const struct gf_list *conns = &worker->pubsub->monitors;
 
-    for (; link; link = gf_list_next(conns, link)) {
+    for (struct gf_link *link = gf_list_peek_front(conns); link; link = gf_list_next(conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, monitor_link);
         struct gf_reply reply;
 
         gf_reply_init_budgeted(&reply, &conn->out, conn->session.resp, gf_conn_budget(conn));
-        if (gf_chain_is_cut(lines))
-            gf_reply_cut(&reply);
-        for (const struct gf_chunk *c = lines->first; c; c = c->next)
-            gf_reply_raw(&reply, (struct gf_bytes){.data = c->data, .size = c->used}, 0);
+        if (is_lost)
+            gf_reply_cut(&reply); /* closes it */
+        else
+            gf_reply_raw(&reply, text, 0);
         gf_conn_flush_later(conn);
     }
 }
 
-static void monitors_flush_later(struct gf_worker *worker)
+void gf_monitor_deliver(struct gf_worker *worker, const struct gf_publish_leg *leg)
 {
-    gf_core_defer_once(worker->core, GF_PHASE_WORK, &worker->monitors->flush);
-}
-
-static void batch_arrive(struct gf_worker *worker, struct gf_message *message)
-{
-    struct gf_monitor_batch *batch = gf_container(message, struct gf_monitor_batch, message);
-    struct gf_link *link;
-
-    monitors_deliver(worker, &batch->lent);
-    while (batch->lent_lost && (link = gf_list_peek_front(&worker->monitors->conns))) {
-        struct gf_conn *conn = gf_container(link, struct gf_conn, monitor_link);
-
-        worker->counters.output_limit_disconnects++;
-        gf_monitor_remove(conn);
-        gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "MONITOR cannot keep up with the commands");
-    }
-    gf_message_return(worker, &batch->message);
-}
-
-static void batch_home(struct gf_worker *worker, struct gf_message *message)
-{
-    struct gf_monitor_batch *batch = gf_container(message, struct gf_monitor_batch, message);
-
-    GF_ASSERT(batch->away);
-    batch->away = false;
-    worker->monitors->batches_away--;
-    gf_chain_clear(&batch->lent);
-    if (batch->lost || !gf_chain_empty(&batch->lines))
-        monitors_flush_later(worker);
-}
-
-static const struct gf_message_kind batch_kind = {.arrive = batch_arrive, .home = batch_home};
-
-static void batch_lend(struct gf_worker *worker, struct gf_monitor_batch *batch, uint16_t core)
-{
-    GF_ASSERT(!batch->away);
-    batch->lent = batch->lines;
-    gf_chain_seal(&batch->lent);
-    batch->lines = (struct gf_chain){0};
-    batch->lent_lost = batch->lost;
-    batch->lost = false;
-    batch->away = true;
-    batch->message = gf_message_of(worker, &batch_kind, core);
-    worker->monitors->batches_away++;
-    gf_message_send(worker, &batch->message);
-}
-
-static void monitors_flush_done(struct gf_op *op, int result)
-{
-    struct gf_monitors *monitors = gf_container(op, struct gf_monitors, flush);
-    struct gf_worker *worker = monitors->worker;
-
-    (void)result; /* always GF_OK */
-    for (uint16_t core = 0; core < worker->core->count; core++) {
-        struct gf_monitor_batch *batch = &monitors->batches[core];
-
-        if (!batch->away && (batch->lost || !gf_chain_empty(&batch->lines)))
-            batch_lend(worker, batch, core);
-    }
+    /* Otherwise it was for earlier monitors, or tells of a loss that they have not had. */
+    if (leg->sequence > worker->pubsub->monitors_since && leg->message.home != worker->core->id)
+        monitors_deliver(worker, leg->publication->message, leg->publication->gap);
 }
 
 /* ---- lines --------------------------------------------------------------------------------- */
@@ -257,73 +164,52 @@ static void line_write(struct gf_chain *line, struct gf_conn *conn, const struct
     gf_chain_seal(line);
 }
 
-static void batch_add(struct gf_monitor_batch *batch, const struct gf_chain *line)
+static void line_send(struct gf_worker *worker, uint16_t core, const struct gf_chain *line)
 {
-    if (batch->lost || gf_chain_is_cut(line) ||
-        gf_chain_size(&batch->lines) + gf_chain_size(line) > GF_MONITOR_BATCH_MAX) {
-        batch->lost = true;
+    size_t size = gf_chain_size(line) + sizeof(struct gf_publication); /* short ones count, too */
+    struct gf_publication *publication = NULL;
+
+    if (gf_chain_is_cut(line))
+        gf_publish_gap(worker, GF_PUBLICATION_MONITOR, core);
+    else
+        publication = gf_publication_create(worker, GF_PUBLICATION_MONITOR, core, size);
+    if (!publication)
         return;
+    publication->message.data = publication->bytes;
+    for (const struct gf_chunk *c = line->first; c; c = c->next) {
+        memcpy(publication->bytes + publication->message.size, c->data, c->used);
+        publication->message.size += c->used;
     }
-    for (const struct gf_chunk *c = line->first; c; c = c->next)
-        gf_chain_append(&batch->lines, (struct gf_bytes){.data = c->data, .size = c->used});
+    gf_publication_send(worker, publication);
 }
 
 void gf_monitor_feed(struct gf_conn *conn, const struct gf_bytes *words, uint32_t words_count)
 {
     struct gf_worker *worker = conn->worker;
-    struct gf_monitors *monitors = worker->monitors;
+    struct gf_chain line = {0};
+    bool is_watched = false;
 
     /* Own circuits bring what was shown before it was sent. Waves began before the monitor came. */
     if (gf_conn_is_own_circuit(conn) || conn->order.waves)
         return;
     if (gf_reserve_promise(QUOTED_SIZE_MAX * gf_words_size(words, words_count), 0))
-        line_write(&monitors->line, conn, words, words_count);
+        line_write(&line, conn, words, words_count);
     else
-        gf_chain_cut(&monitors->line); /* closes the monitors */
-    monitors_deliver(worker, &monitors->line);
+        gf_chain_cut(&line);
+    if (gf_chain_is_cut(&line))
+        monitors_deliver(worker, GF_BYTES(""), true);
+    for (const struct gf_chunk *c = line.first; c; c = c->next)
+        monitors_deliver(worker, gf_chunk_bytes(c), false);
     for (uint16_t core = 0; core < worker->core->count; core++) {
-        if (core == worker->core->id || monitors->counts[core] == 0)
-            continue;
-        batch_add(&monitors->batches[core], &monitors->line);
-        monitors_flush_later(worker);
+        bool has_monitors = atomic_load(&worker->server->workers[core].audience.monitors) > 0;
+
+        is_watched |= has_monitors;
+        if (has_monitors && core != worker->core->id)
+            line_send(worker, core, &line);
     }
-    gf_chain_clear(&monitors->line);
-}
-
-/* ---- life ---------------------------------------------------------------------------------- */
-
-void gf_monitors_init(struct gf_worker *worker)
-{
-    struct gf_monitors *monitors = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*monitors));
-    uint16_t count = worker->core->count;
-
-    worker->monitors = monitors;
-    monitors->worker = worker;
-    gf_list_init(&monitors->conns);
-    monitors->flush.done = monitors_flush_done;
-    monitors->counts = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*monitors->counts));
-    monitors->batches = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*monitors->batches));
-}
-
-bool gf_monitors_quiet(const struct gf_worker *worker)
-{
-    const struct gf_monitors *monitors = worker->monitors;
-
-    return monitors->fanouts_live == 0 && monitors->batches_away == 0 &&
-           !gf_op_is_deferred(&monitors->flush);
-}
-
-void gf_monitors_deinit(struct gf_worker *worker)
-{
-    struct gf_monitors *monitors = worker->monitors;
-
-    gf_core_defer_cancel(worker->core, &monitors->flush);
-    for (uint16_t core = 0; core < worker->core->count; core++)
-        gf_chain_clear(&monitors->batches[core].lines);
-    gf_free(GF_MEMORY_OTHER, monitors->batches);
-    gf_free(GF_MEMORY_OTHER, monitors->counts);
-    gf_free(GF_MEMORY_OTHER, monitors);
-    worker->monitors = NULL;
+    if (!is_watched)
+        worker->attention &= ~(uint32_t)GF_ATTENTION_MONITOR;
+    gf_chain_clear(&line);
 }
 
 /* clang-format off */

@@ -30,6 +30,13 @@ struct gf_publish_fanout {
 
 /* ---- at home ------------------------------------------------------------------------------- */
 
+static struct gf_publish_backlog *backlog_of(struct gf_worker *worker, int kind)
+{
+    struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
+
+    return kind == GF_PUBLICATION_MONITOR ? &deliveries->lines : &deliveries->messages;
+}
+
 /* Every core has delivered: the client that published learns to how many. */
 static void request_answer(struct gf_worker *worker, struct gf_request *request, uint64_t receivers)
 {
@@ -52,11 +59,11 @@ void gf_publication_reached(struct gf_worker *worker, struct gf_publication *pub
     if (--publication->legs_out > 0)
         return;
     deliveries->publications_live--;
-    deliveries->waiting_size -= publication->size;
+    backlog_of(worker, publication->kind)->size -= publication->size;
     if (publication->fenced && publication->receivers > 0)
         deliveries->in_use_until_ns = worker->core->now_ns + SECOND_NS;
     if (publication->gap)
-        deliveries->gap = false;
+        backlog_of(worker, publication->kind)->has_gap = false;
     if (publication->kind == GF_PUBLICATION_REDIRECT && publication->receivers == 0)
         gf_tracking_lost(worker, publication);
     if (publication->kind >= GF_PUBLICATION_INVALIDATE)
@@ -105,7 +112,7 @@ static struct gf_publication *publication_create(struct gf_worker *worker, int k
                                                  size_t size)
 {
     uint16_t cores = worker->core->count;
-    size_t legs_size = cores * sizeof(struct gf_publish_leg);
+    size_t legs_size = (only < cores ? 1 : cores) * sizeof(struct gf_publish_leg);
     struct gf_publication *publication =
         gf_alloc(GF_MEMORY_BUFFERS, sizeof(*publication) + legs_size + size);
     uint32_t count = 0;
@@ -148,7 +155,7 @@ void gf_publication_send(struct gf_worker *worker, struct gf_publication *public
 
     GF_ASSERT(count > 0);
     worker->pubsub->deliveries.publications_live++;
-    worker->pubsub->deliveries.waiting_size += publication->size;
+    backlog_of(worker, publication->kind)->size += publication->size;
     if (is_too_late(worker)) {
         publication->legs_out = 1;
         gf_publication_reached(worker, publication, 0);
@@ -181,10 +188,11 @@ void gf_publish_gap(struct gf_worker *worker, int kind, uint16_t only)
 {
     struct gf_publication *publication;
 
-    if (worker->pubsub->deliveries.gap)
+    if (backlog_of(worker, kind)->has_gap)
         return;
-    worker->pubsub->deliveries.gap = true;
-    publication = publication_create(worker, kind, only, 0);
+    backlog_of(worker, kind)->has_gap = true;
+    publication =
+        publication_create(worker, kind, kind == GF_PUBLICATION_MONITOR ? GF_EVERY_CORE : only, 0);
     publication->gap = true;
     gf_publication_send(worker, publication);
 }
@@ -193,7 +201,7 @@ struct gf_publication *gf_publication_create(struct gf_worker *worker, int kind,
                                              size_t size)
 {
     if (kind == GF_PUBLICATION_BARRIER ||
-        worker->pubsub->deliveries.waiting_size + size <= GF_PUBLISH_WAITING_MAX)
+        backlog_of(worker, kind)->size + size <= GF_PUBLISH_WAITING_MAX)
         return publication_create(worker, kind, core, size);
     gf_publish_gap(worker, kind, core);
     return NULL;

@@ -25,7 +25,7 @@
  * Bounded: one turn makes at most GF_DELIVERY_BUDGET deliveries. A PUBLISH counts in the window
  * of its connection. The server's own messages cannot wait. When more than
  * GF_PUBLISH_WAITING_MAX bytes of them are under way, further ones are dropped, and the subscribers
- * that would miss them are disconnected.
+ * that would miss them are disconnected. The lines of MONITOR have such a limit of their own.
  */
 #pragma once
 
@@ -56,9 +56,9 @@ struct gf_worker;
 #define GF_IDLE_FENCES_MAX 32u   /* 30 us each; a millisecond where CPUs are shared */
 #define GF_DELIVERY_BUDGET 2048u /* copies into outputs in a turn: about 200 us */
 
-/* Invalidations (tracking.h) travel like messages. These values follow enum gf_subscription_kind.
- */
+/* Other things travel like messages. These values follow enum gf_subscription_kind. */
 enum gf_publication_kind {
+    GF_PUBLICATION_MONITOR = 7,    /* message: a line (monitor.h); all later ones: tracking.h */
     GF_PUBLICATION_INVALIDATE = 8, /* channel: the key; message: ids of those who read it     */
     GF_PUBLICATION_BCAST,          /* channel: the key; to all who broadcast                  */
     GF_PUBLICATION_FLUSH,          /* to all who track                                        */
@@ -113,25 +113,29 @@ struct gf_publication {
     struct gf_publish_leg *legs;
 };
 
+struct gf_publish_backlog {
+    size_t size;  /* bytes that are under way */
+    bool has_gap; /* other cores are being told of a loss */
+};
+
 /* A core's queue, and how far its first message got. */
 struct gf_deliveries {
-    struct gf_list queue;                 /* gf_publish_leg.link                      */
-    struct gf_list fence;                 /* legs that are not in `queue` yet         */
-    struct gf_publish_order order;        /* legs that are in neither yet */
-    uint32_t held_count;                  /* messages of publish_held.h ... */
-    struct gf_name_table publishers;      /* ... and whose they are */
-    struct gf_op drain;                   /* deferred while either has legs           */
-    uint64_t in_use_until_ns;             /* a second after a PUBLISH saw subscribers */
-    uint64_t idle_until_ns;               /* end of the second that is being counted  */
-    uint32_t idle_fences;                 /* in that second, without subscribers      */
-    uint32_t publications_live;           /* of this core, not home yet               */
-    uint32_t fenced_live;                 /* requests that wait for a fenced one */
-    size_t waiting_size;                  /* bytes of those that nobody waits for     */
-    bool gap;                             /* other cores are being told of a loss     */
-    bool begun;                           /* the first leg's subscribers are gone through */
-    struct gf_channel *channel;           /* of them: the channel or pattern ...      */
-    struct gf_subscription *subscription; /* ... and who is next; NULL: none left     */
-    struct gf_chain encoded[2];           /* the message to that channel, RESP2 and 3 */
+    struct gf_list queue;                      /* gf_publish_leg.link                      */
+    struct gf_list fence;                      /* legs that are not in `queue` yet         */
+    struct gf_publish_order order;             /* legs that are in neither yet */
+    uint32_t held_count;                       /* messages of publish_held.h ... */
+    struct gf_name_table publishers;           /* ... and whose they are */
+    struct gf_op drain;                        /* deferred while either has legs           */
+    uint64_t in_use_until_ns;                  /* a second after a PUBLISH saw subscribers */
+    uint64_t idle_until_ns;                    /* end of the second that is being counted  */
+    uint32_t idle_fences;                      /* in that second, without subscribers      */
+    uint32_t publications_live;                /* of this core, not home yet               */
+    uint32_t fenced_live;                      /* requests that wait for a fenced one */
+    struct gf_publish_backlog messages, lines; /* that nobody waits for; MONITOR's */
+    bool begun;                                /* the first leg's subscribers are gone through */
+    struct gf_channel *channel;                /* of them: the channel or pattern ...      */
+    struct gf_subscription *subscription;      /* ... and who is next; NULL: none left     */
+    struct gf_chain encoded[2];                /* the message to that channel, RESP2 and 3 */
     /* In a spread cluster: sends a message to the other nodes, and raises `legs_out` for each that
      * it will wait for. Without a publication it tells them of a loss. Otherwise NULL. */
     void (*to_nodes)(struct gf_worker *worker, struct gf_publication *publication);

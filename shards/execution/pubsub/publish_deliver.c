@@ -5,6 +5,7 @@
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/pubsub/barrier.h"
+#include "shards/execution/pubsub/monitor.h"
 #include "shards/execution/pubsub/notify.h"
 #include "shards/execution/pubsub/publish.h"
 #include "shards/execution/pubsub/pubsub.h"
@@ -290,7 +291,9 @@ static void drain_done(struct gf_op *op, int result)
     while ((link = gf_list_peek_front(&deliveries->queue))) {
         struct gf_publish_leg *leg = gf_container(link, struct gf_publish_leg, link);
 
-        if (leg->publication->gap)
+        if (leg->publication->kind == GF_PUBLICATION_MONITOR)
+            gf_monitor_deliver(worker, leg);
+        else if (leg->publication->gap)
             close_subscribers(worker);
         else if (budget == 0)
             break;

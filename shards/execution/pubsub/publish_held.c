@@ -49,7 +49,7 @@ static void held_settled(struct gf_worker *worker, struct gf_settle *settle)
         if (!behind && held->named.hash != 0)
             gf_name_table_remove(&deliveries->publishers, &held->named);
         deliveries->held_count--;
-        deliveries->waiting_size -= held_size(held->publication);
+        deliveries->messages.size -= held_size(held->publication);
         held->publication->embargo = NULL;
         gf_publication_send(worker, held->publication);
         gf_free(GF_MEMORY_BUFFERS, held);
@@ -64,7 +64,7 @@ static struct held *held_create(struct gf_worker *worker, struct gf_publication 
     *held = (struct held){.settle.done = held_settled, .publication = publication, .waits = 1};
     publication->embargo = &held->settle;
     worker->pubsub->deliveries.held_count++;
-    worker->pubsub->deliveries.waiting_size += held_size(publication);
+    worker->pubsub->deliveries.messages.size += held_size(publication);
     return held;
 }
 

@@ -269,6 +269,7 @@ void gf_pubsub_init(struct gf_worker *worker)
     worker->pubsub->worker = worker;
     for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++)
         gf_list_init(&worker->pubsub->channels[kind]);
+    gf_list_init(&worker->pubsub->monitors);
     gf_deliveries_init(worker);
 }
 

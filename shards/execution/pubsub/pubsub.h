@@ -71,8 +71,10 @@ struct gf_pubsub {
     struct gf_name_table pairs; /* gf_subscription                                  */
     struct gf_list channels[GF_SUBSCRIPTION_KINDS];
     uint32_t channels_count[GF_SUBSCRIPTION_KINDS];
-    uint32_t subscribers; /* connections with subscriptions                   */
-    uint64_t sequence;    /* of messages that were queued here                */
+    uint32_t subscribers;    /* connections with subscriptions                   */
+    uint64_t sequence;       /* of messages that were queued here                */
+    struct gf_list monitors; /* gf_conn.monitor_link; borrowed */
+    uint64_t monitors_since; /* `sequence` when the first of them came */
     struct gf_deliveries deliveries;
 };
 

@@ -15,6 +15,7 @@ struct gf_audience {
     _Atomic uint32_t subscriptions[2]; /* to channels and patterns; to shard channels */
     _Atomic uint32_t trackers;         /* connections with CLIENT TRACKING */
     _Atomic uint32_t bcast_trackers;   /* ... in BCAST mode, or about to enter it */
+    _Atomic uint32_t monitors;         /* connections with MONITOR, or about to get it */
     /* These three are read only by this core. */
     bool wants_command_events; /* keyspace notifications are on for what commands do */
     bool sends_events_away;    /* any are on, and other nodes get them */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "shards/execution/pubsub/monitor.h"
+#include "shards/execution/pubsub/pubsub.h"
 #include "support/node_fixture.h"
 
 static struct node node;
@@ -21,9 +22,16 @@ static void teardown(void)
 
 TestSuite(monitor, .init = setup, .fini = teardown, .timeout = 60);
 
-static uint32_t monitors_known(uint16_t core)
+/* Behind one more command of its own. */
+static bool writes_lines(uint16_t core)
 {
-    return node_worker(&node, core)->monitors->total;
+    struct node_client client;
+
+    node_client_open(&client, &node, core);
+    node_client_send(&client, "PING\r\n");
+    node_client_expect(&client, "+PONG\r\n");
+    node_client_close(&client);
+    return node_worker(&node, core)->attention & GF_ATTENTION_MONITOR;
 }
 
 static void watcher_open(struct node_client *watcher, uint16_t core)
@@ -76,16 +84,14 @@ Test(monitor, is_counted_everywhere_until_it_ends)
 
     watcher_open(&watcher, 1);
     for (uint16_t core = 0; core < 2; core++) {
-        cr_assert_eq(monitors_known(core), 1);
-        cr_assert(node_worker(&node, core)->attention & GF_ATTENTION_MONITOR);
+        cr_assert(writes_lines(core));
+        expect_line(&watcher, "\"PING\"\r\n");
     }
     node_client_send(&watcher, "RESET\r\n");
     node_client_expect(&watcher, "+RESET\r\n");
     node_turn_all(&node, 10);
-    for (uint16_t core = 0; core < 2; core++) {
-        cr_assert_eq(monitors_known(core), 0);
-        cr_assert(!(node_worker(&node, core)->attention & GF_ATTENTION_MONITOR));
-    }
+    cr_assert(!writes_lines(0));
+    cr_assert(!writes_lines(1));
     node_client_close(&watcher);
 }
 
@@ -99,8 +105,8 @@ Test(monitor, that_hangs_up_before_it_begins_is_forgotten)
     node_turn(&node, 0);
     node_client_close(&watcher);
     node_turn_all(&node, 20);
-    cr_assert_eq(monitors_known(0), 0);
-    cr_assert_eq(monitors_known(1), 0);
+    cr_assert(!writes_lines(0));
+    cr_assert(!writes_lines(1));
 }
 
 Test(monitor, does_not_see_secrets_or_admin_commands)
@@ -140,7 +146,7 @@ Test(monitor, with_missing_lines_is_closed)
     watcher_open(&watcher, 0);
     node_client_open(&client, &node, 1);
     /* As if core 0 had been so far behind that core 1 could not keep its lines. */
-    node_worker(&node, 1)->monitors->batches[0].lost = true;
+    node_worker(&node, 1)->pubsub->deliveries.lines.size = GF_PUBLISH_WAITING_MAX;
     node_client_send(&client, "PING\r\n");
     node_client_expect(&client, "+PONG\r\n");
     node_client_expect_end(&watcher);
@@ -226,15 +232,14 @@ Test(monitor, does_not_see_what_was_collected_for_another)
     node_client_open(&client, &node, 1);
     node_client_send(&client, "ECHO first\r\n");
     for (int i = 0; i < 5; i++)
-        node_turn(&node, 1); /* its batch is lent, core 0 does not see it yet */
+        node_turn(&node, 1); /* its line is sent, core 0 does not see it yet */
     node_client_send(&client, "ECHO second\r\n");
     for (int i = 0; i < 5; i++)
         node_turn(&node, 1);
-    cr_assert(!gf_chain_empty(&node_worker(&node, 1)->monitors->batches[0].lines));
+    cr_assert_gt(node_worker(&node, 1)->pubsub->deliveries.lines.size, 0);
     node_client_close(&watcher);
     for (int i = 0; i < 5; i++)
         node_turn(&node, 0);
-    /* Core 1 hears in one turn that the monitor is gone, and that its batch is home. */
     watcher_open(&watcher, 0);
     node_turn_all(&node, 10);
     node_client_read(&watcher);
