@@ -9,6 +9,7 @@
 #include "shards/execution/clients/access.h"
 #include "shards/execution/clients/encryption.h"
 #include "shards/execution/clients/slow_event.h"
+#include "shards/execution/pubsub/monitor.h"
 #include "shards/execution/pubsub/tracking.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/script_store/catalog.h"
@@ -79,6 +80,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_maxmemory_tick,
     gf_headroom_tick,
     gf_tracking_tick,
+    gf_monitor_tick,
     gf_taps_tick,
     gf_cursors_tick,
     gf_heat_tick,

@@ -177,9 +177,8 @@ static void info_of_sentinel(struct gf_exec *x)
 static void info(struct gf_exec *x)
 {
     uint64_t set = x->args->count == 1 ? sections_shown_by(SHOWN_DEFAULT) : 0;
-    bool asks_for_keys = false;
-    struct gf_fanout_command
-        *fanout; /* by name: monitoring must get through when the log stands still */
+    bool asks_for_keys = false; /* by name: monitoring must get through when the log stands still */
+    struct gf_fanout_command *fanout;
 
     for (uint32_t i = 1; i < x->args->count; i++) {
         set |= sections_of(x->args->words[i]);

@@ -10,7 +10,7 @@
 enum gf_attention {
     GF_ATTENTION_AUTH = 1u << 0,       /* conn: not authenticated yet                     */
     GF_ATTENTION_REPLY = 1u << 1,      /* conn: CLIENT REPLY OFF or SKIP                  */
-    GF_ATTENTION_MONITOR = 1u << 2,    /* worker: somebody monitors                       */
+    GF_ATTENTION_MONITOR = 1u << 2,    /* worker: somebody monitors, or did in this tick  */
     GF_ATTENTION_PAUSE = 1u << 3,      /* worker: CLIENT PAUSE is on                      */
     GF_ATTENTION_TIMING = 1u << 4,     /* worker: every command is timed on its own       */
     GF_ATTENTION_MEMORY = 1u << 5,     /* worker: far over maxmemory: writes wait         */

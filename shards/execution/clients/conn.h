@@ -68,7 +68,7 @@ enum gf_conn_state {
 struct gf_conn {
     struct gf_worker *worker;         /* home; never changes                                  */
     struct gf_link link;              /* worker->conns                                        */
-    struct gf_link monitor_link;      /* worker->monitors->conns                               */
+    struct gf_link monitor_link;      /* gf_pubsub.monitors                                    */
     struct gf_link cork_link;         /* worker->corked: `out` waits for answers behind it    */
     struct gf_subscriber *subscriber; /* what it is subscribed to (pubsub.h); or NULL      */
     struct gf_tracking *tracking;     /* how it caches what it reads (tracking.h); or NULL    */

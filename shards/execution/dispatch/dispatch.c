@@ -1,9 +1,9 @@
 /* The first half of the hot path: parse a batch of requests, prefetch, and start each one.
  *
  * A plain command with a free key goes straight to gf_execute, if the key's owner is this core or
- * sleeps (borrow.h). Otherwise it joins a batch (batching.h). A broken request, a session command,
- * and any command in an unusual state (gf_attention) go to gf_session_run. All others go to
- * gf_route.
+ * sleeps (borrow.h), and it need not be a row. Otherwise it joins a batch (batching.h). A broken
+ * request, a session command, and any command in an unusual state (gf_attention) go to
+ * gf_session_run. All others go to gf_route.
  */
 #include "shards/execution/dispatch/dispatch.h"
 

@@ -12,7 +12,6 @@
 #include "shards/execution/dispatch/session.h"
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/execution/requests/words.h"
-#include "shards/server.h"
 #include "shards/worker.h"
 
 /* ---- who monitors -------------------------------------------------------------------------- */
@@ -93,7 +92,7 @@ static void monitors_deliver(struct gf_worker *worker, struct gf_bytes text, boo
 
 void gf_monitor_deliver(struct gf_worker *worker, const struct gf_publish_leg *leg)
 {
-    /* Otherwise it was for earlier monitors, or tells of a loss that they have not had. */
+    /* Otherwise it was for earlier monitors, or these have had the line. */
     if (leg->sequence > worker->pubsub->monitors_since && leg->message.home != worker->core->id)
         monitors_deliver(worker, leg->publication->message, leg->publication->gap);
 }
@@ -164,15 +163,15 @@ static void line_write(struct gf_chain *line, struct gf_conn *conn, const struct
     gf_chain_seal(line);
 }
 
-static void line_send(struct gf_worker *worker, uint16_t core, const struct gf_chain *line)
+static void line_send(struct gf_worker *worker, const struct gf_chain *line)
 {
     size_t size = gf_chain_size(line) + sizeof(struct gf_publication); /* short ones count, too */
     struct gf_publication *publication = NULL;
 
     if (gf_chain_is_cut(line))
-        gf_publish_gap(worker, GF_PUBLICATION_MONITOR, core);
+        gf_publish_gap(worker, GF_PUBLICATION_MONITOR, GF_ALL_CORES);
     else
-        publication = gf_publication_create(worker, GF_PUBLICATION_MONITOR, core, size);
+        publication = gf_publication_create(worker, GF_PUBLICATION_MONITOR, GF_ALL_CORES, size);
     if (!publication)
         return;
     publication->message.data = publication->bytes;
@@ -187,7 +186,6 @@ void gf_monitor_feed(struct gf_conn *conn, const struct gf_bytes *words, uint32_
 {
     struct gf_worker *worker = conn->worker;
     struct gf_chain line = {0};
-    bool is_watched = false;
 
     /* Own circuits bring what was shown before it was sent. Waves began before the monitor came. */
     if (gf_conn_is_own_circuit(conn) || conn->order.waves)
@@ -200,16 +198,17 @@ void gf_monitor_feed(struct gf_conn *conn, const struct gf_bytes *words, uint32_
         monitors_deliver(worker, GF_BYTES(""), true);
     for (const struct gf_chunk *c = line.first; c; c = c->next)
         monitors_deliver(worker, gf_chunk_bytes(c), false);
-    for (uint16_t core = 0; core < worker->core->count; core++) {
-        bool has_monitors = atomic_load(&worker->server->workers[core].audience.monitors) > 0;
-
-        is_watched |= has_monitors;
-        if (has_monitors && core != worker->core->id)
-            line_send(worker, core, &line);
-    }
-    if (!is_watched)
-        worker->attention &= ~(uint32_t)GF_ATTENTION_MONITOR;
+    if (worker->core->count > 1)
+        line_send(worker, &line);
     gf_chain_clear(&line);
+    gf_monitor_tick(worker);
+}
+
+void gf_monitor_tick(struct gf_worker *worker)
+{
+    if ((worker->attention & GF_ATTENTION_MONITOR) &&
+        !gf_publish_is_wanted(worker, GF_PUBLICATION_MONITOR))
+        worker->attention &= ~(uint32_t)GF_ATTENTION_MONITOR;
 }
 
 /* clang-format off */

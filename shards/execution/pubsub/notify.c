@@ -60,16 +60,25 @@ void gf_notify_deinit(struct gf_worker *worker)
     worker->notify = NULL;
 }
 
-/* A late command's events would come before the expiry of its key. */
+static bool key_is_awaited(const struct gf_worker *worker, struct gf_bytes key)
+{
+    uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
+
+    return gf_locks_has_holder(&worker->locks, hash) ||
+           gf_locks_has_placed(&worker->locks, gf_router_partition(&worker->server->router, key),
+                               &hash);
+}
+
+/* A late command's events would come before the expiry of its key, or of that key's fields. */
 static bool key_stays(const struct gf_keyspace *keyspace, const struct gf_object *object,
                       uint32_t class)
 {
     struct gf_worker *worker = gf_worker_of(gf_core_here());
-    struct gf_bytes key = gf_object_key(object);
+    bool is_told = class == GF_EVENT_HASH ? gf_keyspace_context_of(keyspace)->purged != NULL
+                                          : class == GF_EVENT_EXPIRED;
 
-    if (class == GF_EVENT_EXPIRED && !gf_locks_idle(&worker->locks) && !gf_worker_follows(worker) &&
-        !gf_locks_free_key(&worker->locks, gf_router_partition(&worker->server->router, key),
-                           gf_keyspace_hash(worker->server->hash_seed, key)))
+    if (is_told && !gf_locks_idle(&worker->locks) && !gf_worker_follows(worker) &&
+        key_is_awaited(worker, gf_object_key(object)))
         return true;
     return worker->destinations && gf_departure_keeps(keyspace, object, class);
 }

@@ -37,6 +37,16 @@ static struct gf_publish_backlog *backlog_of(struct gf_worker *worker, int kind)
     return kind == GF_PUBLICATION_MONITOR ? &deliveries->lines : &deliveries->messages;
 }
 
+/* Those whom it has closed may be back, and have missed more. */
+static void gap_reached(struct gf_worker *worker, int kind)
+{
+    struct gf_publish_backlog *backlog = backlog_of(worker, kind);
+
+    backlog->has_gap = false;
+    if (backlog->has_lost_more)
+        gf_publish_gap(worker, kind, GF_EVERY_CORE);
+}
+
 /* Every core has delivered: the client that published learns to how many. */
 static void request_answer(struct gf_worker *worker, struct gf_request *request, uint64_t receivers)
 {
@@ -63,7 +73,7 @@ void gf_publication_reached(struct gf_worker *worker, struct gf_publication *pub
     if (publication->fenced && publication->receivers > 0)
         deliveries->in_use_until_ns = worker->core->now_ns + SECOND_NS;
     if (publication->gap)
-        backlog_of(worker, publication->kind)->has_gap = false;
+        gap_reached(worker, publication->kind);
     if (publication->kind == GF_PUBLICATION_REDIRECT && publication->receivers == 0)
         gf_tracking_lost(worker, publication);
     if (publication->kind >= GF_PUBLICATION_INVALIDATE)
@@ -93,6 +103,8 @@ static bool core_wants(const struct gf_worker *worker, uint16_t core, int kind)
 {
     const struct gf_audience *audience = &worker->server->workers[core].audience;
 
+    if (kind == GF_PUBLICATION_MONITOR)
+        return atomic_load_explicit(&audience->monitors, memory_order_seq_cst) > 0;
     if (kind == GF_PUBLICATION_BCAST)
         return atomic_load_explicit(&audience->bcast_trackers, memory_order_seq_cst) > 0;
     if (kind == GF_PUBLICATION_FLUSH)
@@ -111,12 +123,17 @@ static bool core_gets_leg(const struct gf_worker *worker, uint16_t core, int kin
 static struct gf_publication *publication_create(struct gf_worker *worker, int kind, uint16_t only,
                                                  size_t size)
 {
-    uint16_t cores = worker->core->count;
-    size_t legs_size = (only < cores ? 1 : cores) * sizeof(struct gf_publish_leg);
-    struct gf_publication *publication =
-        gf_alloc(GF_MEMORY_BUFFERS, sizeof(*publication) + legs_size + size);
+    struct gf_publication *publication;
+    uint16_t cores[GF_CORES_MAX];
     uint32_t count = 0;
+    size_t legs_size;
 
+    for (uint16_t core = 0; core < worker->core->count; core++) {
+        if (core_gets_leg(worker, core, kind, only))
+            cores[count++] = core;
+    }
+    legs_size = count * sizeof(struct gf_publish_leg);
+    publication = gf_alloc(GF_MEMORY_BUFFERS, sizeof(*publication) + legs_size + size);
     *publication = (struct gf_publication){
         .kind = (uint8_t)kind,
         .fenced = only == GF_EVERY_CORE,
@@ -125,12 +142,10 @@ static struct gf_publication *publication_create(struct gf_worker *worker, int k
         .legs = (struct gf_publish_leg *)(void *)(publication + 1),
         .bytes = (char *)(publication + 1) + legs_size,
     };
-    for (uint16_t core = 0; core < cores; core++) {
-        if (!core_gets_leg(worker, core, kind, only))
-            continue;
-        publication->legs[count++] = (struct gf_publish_leg){
+    for (uint32_t i = 0; i < count; i++) {
+        publication->legs[i] = (struct gf_publish_leg){
             .publication = publication,
-            .message = gf_message_of(worker, &leg_kind, core),
+            .message = gf_message_of(worker, &leg_kind, cores[i]),
         };
     }
     publication->legs_out = count;
@@ -186,13 +201,14 @@ bool gf_publish_is_wanted(const struct gf_worker *worker, int kind)
 
 void gf_publish_gap(struct gf_worker *worker, int kind, uint16_t only)
 {
+    struct gf_publish_backlog *backlog = backlog_of(worker, kind);
     struct gf_publication *publication;
 
-    if (backlog_of(worker, kind)->has_gap)
+    backlog->has_lost_more = backlog->has_gap;
+    if (backlog->has_gap)
         return;
-    backlog_of(worker, kind)->has_gap = true;
-    publication =
-        publication_create(worker, kind, kind == GF_PUBLICATION_MONITOR ? GF_EVERY_CORE : only, 0);
+    backlog->has_gap = true;
+    publication = publication_create(worker, kind, only, 0);
     publication->gap = true;
     gf_publication_send(worker, publication);
 }

@@ -9,7 +9,7 @@
  *   core B: queue -> [leg] ------> out of B's subscribers -> home     (lent over the ring)
  *
  * Order: legs travel in order, and each core delivers from one queue. So a subscriber gets the
- * messages of one publisher in order. A subscription gets the messages that are queued after it was
+ * messages of one publisher in order. A subscription gets what is published after it was
  * made. Nothing is delivered while a command runs, so no message lands inside an answer. With
  * keyspace events, legs are put in order before they are queued (publish_order.h).
  *
@@ -22,8 +22,8 @@
  * In a cluster with `sync`, a message waits until the write that caused it is committed. A plain
  * PUBLISH waits for the earlier writes of its connection.
  *
- * Bounded: one turn makes at most GF_DELIVERY_BUDGET deliveries. A PUBLISH counts in the window
- * of its connection. The server's own messages cannot wait. When more than
+ * Bounded: one turn makes at most GF_DELIVERY_BUDGET deliveries to subscribers. A PUBLISH counts
+ * in the window of its connection. The server's own messages cannot wait. When more than
  * GF_PUBLISH_WAITING_MAX bytes of them are under way, further ones are dropped, and the subscribers
  * that would miss them are disconnected. The lines of MONITOR have such a limit of their own.
  */
@@ -114,8 +114,9 @@ struct gf_publication {
 };
 
 struct gf_publish_backlog {
-    size_t size;  /* bytes that are under way */
-    bool has_gap; /* other cores are being told of a loss */
+    size_t size;        /* bytes that are under way */
+    bool has_gap;       /* other cores are being told of a loss ... */
+    bool has_lost_more; /* ... and will be of another */
 };
 
 /* A core's queue, and how far its first message got. */

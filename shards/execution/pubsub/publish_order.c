@@ -12,7 +12,7 @@ static struct gf_publish_leg *leg_of(const struct gf_pairing *node)
     return node ? gf_container(node, struct gf_publish_leg, node) : NULL;
 }
 
-/* Legs of one moment come from one core, and so have arrived in their order. */
+/* Legs of one moment that depend on each other come from one core, and so in their order. */
 static bool is_before(const struct gf_pairing *one, const struct gf_pairing *other)
 {
     const struct gf_publish_leg *a = leg_of(one), *b = leg_of(other);

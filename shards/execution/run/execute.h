@@ -84,6 +84,7 @@ void gf_run_count(struct gf_worker *worker, const struct gf_run *run, const stru
 #define gf_must_be_row(worker, command)                                                            \
     (GF_UNLIKELY((worker)->durable.sync || ((worker)->attention & GF_ATTENTION_LOADING)) &&        \
      ((command)->flags & GF_WRITE) && (worker)->core->count > 1 &&                                 \
+     (worker)->settings.pipeline_order != GF_PIPELINE_KEYS &&                                      \
      !gf_record_is_replicated(&(worker)->record))
 
 /* gf_execute - runs an admitted request at once, and answers in order. The plain commands behind it

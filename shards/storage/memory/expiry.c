@@ -111,11 +111,9 @@ static void partition_search(struct search *search, struct gf_partition *partiti
     uint64_t removed_before = search->removed;
     bool has_purged = false;
     uint64_t until_ms = lesser(safe_time_ms(worker, partition->id), search->limit_ms);
-    /* A command that pauses may be in the middle of a hash. A late one's events would come
-     * before those of its fields. */
+    /* A command that pauses may be in the middle of a hash. */
     bool purges = search->purge_buckets < SLICE_BUCKETS &&
-                  ((worker->heap->pinned == 0 && !worker->events.moments.are_used) ||
-                   gf_locks_is_quiet(&worker->locks, partition->id));
+                  (worker->heap->pinned == 0 || gf_locks_is_quiet(&worker->locks, partition->id));
 
     for (uint32_t db = 0; db < partition->databases_count; db++) {
         if (!partition->databases[db])

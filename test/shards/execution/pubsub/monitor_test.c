@@ -22,15 +22,10 @@ static void teardown(void)
 
 TestSuite(monitor, .init = setup, .fini = teardown, .timeout = 60);
 
-/* Behind one more command of its own. */
+/* From its next tick on. */
 static bool writes_lines(uint16_t core)
 {
-    struct node_client client;
-
-    node_client_open(&client, &node, core);
-    node_client_send(&client, "PING\r\n");
-    node_client_expect(&client, "+PONG\r\n");
-    node_client_close(&client);
+    gf_monitor_tick(node_enter(&node, core));
     return node_worker(&node, core)->attention & GF_ATTENTION_MONITOR;
 }
 
@@ -83,10 +78,8 @@ Test(monitor, is_counted_everywhere_until_it_ends)
     struct node_client watcher;
 
     watcher_open(&watcher, 1);
-    for (uint16_t core = 0; core < 2; core++) {
-        cr_assert(writes_lines(core));
-        expect_line(&watcher, "\"PING\"\r\n");
-    }
+    cr_assert(writes_lines(0));
+    cr_assert(writes_lines(1));
     node_client_send(&watcher, "RESET\r\n");
     node_client_expect(&watcher, "+RESET\r\n");
     node_turn_all(&node, 10);
@@ -151,6 +144,19 @@ Test(monitor, with_missing_lines_is_closed)
     node_client_expect(&client, "+PONG\r\n");
     node_client_expect_end(&watcher);
     node_client_close(&client);
+    node_client_close(&watcher);
+}
+
+Test(monitor, that_has_missed_lines_while_a_loss_was_being_told_is_closed_too)
+{
+    struct gf_publish_backlog *lines = &node_worker(&node, 1)->pubsub->deliveries.lines;
+    struct node_client watcher;
+
+    watcher_open(&watcher, 0);
+    gf_publish_gap(node_enter(&node, 1), GF_PUBLICATION_MONITOR, 1); /* another core is slow */
+    cr_assert(lines->has_gap);
+    gf_publish_gap(node_enter(&node, 1), GF_PUBLICATION_MONITOR, 0);
+    node_client_expect_end(&watcher);
     node_client_close(&watcher);
 }
 
