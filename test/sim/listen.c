@@ -124,10 +124,10 @@ static void ticket_draw(struct publish quiet, struct sim_client *client)
     if (sim_one_in(world, 2))
         SEND(quiet, "BITCOUNT", TICKETS);
     if (sim_one_in(world, 3)) {
-        SEND(drawing, "EVAL",
-             "redis.call('set',KEYS[2],1) redis.call('publish',ARGV[1],ARGV[2]) "
-             "return {redis.call('incr',KEYS[1])}",
-             "2", TICKETS, "KEY", "CHANNEL", "NUMBER");
+        const char *script = "redis.call('set',KEYS[2],1) redis.call('publish',ARGV[1],ARGV[2]) "
+                             "return {redis.call('incr',KEYS[1])}";
+
+        SEND(drawing, "EVAL", script, "2", TICKETS, "KEY", "CHANNEL", "NUMBER");
     } else if (sim_one_in(world, 6)) {
         SEND(drawing, "EVAL",
              "local n=redis.call('incr',ARGV[1]) redis.call('set',ARGV[2],1) return {n}", "0",
