@@ -150,7 +150,9 @@ class BigKeys(unittest.TestCase):
 
     def test_a_huge_command_is_not_copied_for_a_late_follower(self):
         value = random.randbytes(ELEMENTS * ELEMENT_SIZE)
-        with Cluster("--enable-debug-command", "yes", election_ms=5000) as cluster:
+        # Without maxmemory, the buffers of the log alone may take nearly as much as a copy.
+        with Cluster("--enable-debug-command", "yes", "--maxmemory", "256mb",
+                     election_ms=5000) as cluster:
             cluster.wait_ready()
             leader = cluster.wait_leader()
             late = cluster.others(leader)[0]
