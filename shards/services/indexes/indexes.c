@@ -316,7 +316,7 @@ static void key_changed(struct gf_event_sink *sink, const struct gf_event *event
 
 void gf_indexes_foresee_write(struct gf_worker *worker, uint16_t partition, struct gf_bytes key)
 {
-    gf_lookout_mark(gf_lookout_of(worker->server, partition), key);
+    gf_lookout_foresee(gf_lookout_of(worker->server, partition), key);
 }
 
 static void swaps_look(struct gf_worker *worker)

@@ -130,21 +130,24 @@ void gf_lookout_swap(struct gf_lookout *lookout, const struct gf_keyspace *keysp
         gf_instance_look_soon(any); /* its pass makes all others begin, too */
 }
 
-void gf_lookout_mark(struct gf_lookout *lookout, struct gf_bytes key)
+void gf_lookout_hear(struct gf_lookout *lookout, struct gf_bytes key)
 {
     struct gf_coverage_walk walk = {.coverage = lookout->coverage, .key = key, .types = UINT32_MAX};
 
-    for (struct gf_instance *it; lookout->keyspace && (it = gf_coverage_next(&walk));)
-        gf_marks_add_changed(&it->marks[lookout->place], key);
-}
-
-void gf_lookout_hear(struct gf_lookout *lookout, struct gf_bytes key)
-{
     if (!lookout->is_swapping)
         return;
     if (!lookout->keyspace) /* the next pass is an ordinary build then */
         lookout->swapped = NULL;
-    gf_lookout_mark(lookout, key);
+    for (struct gf_instance *it; lookout->keyspace && (it = gf_coverage_next(&walk));)
+        gf_marks_add_changed(&it->marks[lookout->place], key);
+}
+
+void gf_lookout_foresee(struct gf_lookout *lookout, struct gf_bytes key)
+{
+    struct gf_coverage_walk walk = {.coverage = lookout->coverage, .key = key, .types = UINT32_MAX};
+
+    for (struct gf_instance *it; lookout->keyspace && (it = gf_coverage_next(&walk));)
+        gf_marks_add(&it->marks[lookout->place], &it->marks[lookout->place].foreseen, key);
 }
 
 /* Marks that an earlier SWAPDB has left incomplete hold the reply to this one, too. */

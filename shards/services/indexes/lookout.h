@@ -48,10 +48,11 @@ void gf_lookout_deinit(struct gf_lookout *lookout);
  * which may be NULL. */
 void gf_lookout_swap(struct gf_lookout *lookout, const struct gf_keyspace *keyspace);
 
-/* gf_lookout_hear - on that core, too: a command has changed this key of database 0.
- * gf_lookout_mark - the indexes that cover the key are to read it again, in any case. */
+/* gf_lookout_hear - on that core, too: a command has changed this key of database 0. */
 void gf_lookout_hear(struct gf_lookout *lookout, struct gf_bytes key);
-void gf_lookout_mark(struct gf_lookout *lookout, struct gf_bytes key);
+
+/* gf_lookout_foresee - on its own core, even while the partition is lent: a write waits there. */
+void gf_lookout_foresee(struct gf_lookout *lookout, struct gf_bytes key);
 
 /* The rest is called while the partition is on its own core. */
 

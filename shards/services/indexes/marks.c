@@ -34,6 +34,7 @@ void gf_marks_init(struct gf_marks *marks, struct gf_instance *instance, struct 
     gf_dict_init(&marks->bulk, GF_DICT_KEYS, seed);
     gf_dict_init(&marks->postponed, GF_DICT_KEYS, seed);
     gf_dict_init(&marks->pending, GF_DICT_KEYS, seed);
+    gf_dict_init(&marks->foreseen, GF_DICT_KEYS, seed);
     gf_dict_init(&marks->deferred, GF_DICT_KEYS, seed);
     gf_dict_init(&marks->backfill, GF_DICT_KEYS, seed);
 }
@@ -46,6 +47,7 @@ void gf_marks_deinit(struct gf_marks *marks, struct gf_pace *pace)
     gf_dict_free_paced(&marks->bulk, pace);
     gf_dict_free_paced(&marks->postponed, pace);
     gf_dict_free_paced(&marks->pending, pace);
+    gf_dict_free_paced(&marks->foreseen, pace);
     gf_dict_free_paced(&marks->deferred, pace);
     gf_dict_free_paced(&marks->backfill, pace);
 }
@@ -81,6 +83,7 @@ void gf_marks_add_changed(struct gf_marks *marks, struct gf_bytes key)
     struct gf_dict *keys = bulk_join(marks) ? &marks->bulk : &marks->changed;
     uint64_t count = gf_dict_count(keys);
 
+    GF_ASSERT(marks->instance->worker->partitions[marks->partition]->owner == gf_core_here()->id);
     if (marks->has_overflowed)
         return;
     marks->has_overflowed =
@@ -157,7 +160,7 @@ bool gf_marks_are_done(const struct gf_marks *marks, const struct gf_partition *
     return gf_marks_are_valid(marks, partition) && !marks->lacks_fields &&
            (marks->is_backfilling ||
             (!gf_marks_are_scanning(marks) && gf_dict_count(&marks->backfill) == 0)) &&
-           marks->bulk_slots == 0 &&
+           marks->bulk_slots == 0 && gf_dict_count(&marks->foreseen) == 0 &&
            gf_dict_count(&marks->changed) + gf_dict_count(&marks->pending) == 0;
 }
 

@@ -21,6 +21,7 @@ struct gf_marks {
 
     /* These stay on the instance's core. */
     struct gf_dict pending;      /* scanned, expired, or left out for lack of memory */
+    struct gf_dict foreseen;     /* of writes that wait, maybe for a loan to end */
     struct gf_dict postponed;    /* from `bulk`: indexed between queries */
     struct gf_dict deferred;     /* by a preview, until the partition is served */
     struct gf_dict backfill;     /* scanned while `is_backfilling` */

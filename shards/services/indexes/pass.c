@@ -471,6 +471,8 @@ static bool partition_index(struct pass *pass, struct gf_marks *marks)
     keys_handle(pass, key_index, true);
     if (!bulk_sort(pass))
         return false;
+    keys_take(pass, &marks->foreseen);
+    keys_handle(pass, key_index, false);
     keys_take(pass, &marks->deferred);
     keys_handle(pass, key_index, false);
     marks->deferred_size = 0;
