@@ -5,6 +5,7 @@
 #include "shards/execution/batches/batching.h"
 #include "shards/execution/blocking/waiters.h"
 #include "shards/execution/run/readers.h"
+#include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
 
 static void loan_begin(struct gf_worker *worker, const uint16_t *partitions, uint32_t count,
@@ -21,6 +22,7 @@ void gf_loan_end(struct gf_worker *worker, const uint16_t *partitions, uint32_t 
         worker->partitions[partitions[i]]->owner = worker->core->id;
         gf_readers_returned(worker, worker->partitions[partitions[i]]);
     }
+    gf_eviction_set_access(worker, worker->partitions, partitions, count);
     for (uint32_t i = 0; i < count; i++) {
         gf_stamps_note_partition(worker, partitions[i]);
         gf_waiters_returned(worker, worker->partitions[partitions[i]]);

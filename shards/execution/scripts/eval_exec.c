@@ -15,6 +15,7 @@
 #include "shards/execution/scripts/job.h"
 #include "shards/execution/scripts/scripts.h"
 #include "shards/execution/transactions/transaction_run.h"
+#include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
 #include "modules/keys/sort.h"
 
@@ -90,6 +91,12 @@ static enum gf_txn_verdict session_run(struct gf_batch *batch, const struct gf_c
     caller->resp = conn->session.resp;
     caller->budget = gf_conn_budget(conn);
     caller->tracks = gf_readers_end_queued(conn);
+    for (uint32_t i = 0; verdict == GF_TXN_GO && i < batch->hold.txn.count; i++) {
+        const struct gf_participant *p = &batch->hold.txn.participants[i];
+
+        gf_eviction_set_access(batch->hold.worker, batch->hold.worker->partitions, p->partitions,
+                               p->partitions_count);
+    }
     return verdict;
 }
 

@@ -209,21 +209,11 @@ void gf_serving_end(struct gf_worker *worker, uint16_t partition)
     keys_exchange(worker, partition);
 }
 
-/* All followed partitions have the same settings, so the first one tells whether they are old. */
-static void access_follow(struct gf_worker *worker)
-{
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        if (!gf_eviction_set_access(&worker->settings,
-                                    &worker->replay.partitions[worker->owned[i]]->context))
-            return;
-    }
-}
-
 bool gf_serving_look(struct gf_worker *worker)
 {
     bool is_ending = false;
 
-    access_follow(worker);
+    gf_eviction_set_access(worker, worker->replay.partitions, worker->owned, worker->owned_count);
     if (!worker->durable.serving->may_be_ending)
         return false;
     for (uint32_t i = 0; i < worker->owned_count; i++) {

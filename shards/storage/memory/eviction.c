@@ -264,26 +264,27 @@ bool gf_eviction_step(struct gf_worker *worker, int64_t size)
     return count > 0;
 }
 
-bool gf_eviction_set_access(const struct gf_settings *settings, struct gf_keyspace_context *context)
+void gf_eviction_set_access(const struct gf_worker *worker, struct gf_partition *const *partitions,
+                            const uint16_t *ids, uint32_t count)
 {
-    enum gf_eviction_policy policy = (enum gf_eviction_policy)settings->maxmemory_policy;
-    const struct gf_keyspace_context old = *context;
+    enum gf_eviction_policy policy = (enum gf_eviction_policy)worker->settings.maxmemory_policy;
 
-    context->hits = gf_eviction_is_hits(policy);
-    context->lfu = policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LFU || context->hits;
-    context->lrm = gf_eviction_is_lrm(policy);
-    context->lfu_log_factor = (uint32_t)settings->lfu_log_factor;
-    context->lfu_decay_min = (uint32_t)settings->lfu_decay_time;
-    return context->hits != old.hits || context->lfu != old.lfu || context->lrm != old.lrm ||
-           context->lfu_log_factor != old.lfu_log_factor ||
-           context->lfu_decay_min != old.lfu_decay_min;
+    for (uint32_t i = 0; i < count; i++) {
+        struct gf_keyspace_context *context = &partitions[ids[i]]->context;
+
+        if (partitions[ids[i]]->owner != worker->core->id)
+            continue;
+        context->hits = gf_eviction_is_hits(policy);
+        context->lfu = policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LFU || context->hits;
+        context->lrm = gf_eviction_is_lrm(policy);
+        context->lfu_log_factor = (uint32_t)worker->settings.lfu_log_factor;
+        context->lfu_decay_min = (uint32_t)worker->settings.lfu_decay_time;
+    }
 }
 
 void gf_eviction_apply_settings(struct gf_worker *worker)
 {
-    for (uint32_t i = 0; i < worker->owned_count; i++)
-        (void)gf_eviction_set_access(&worker->settings,
-                                     &worker->partitions[worker->owned[i]]->context);
+    gf_eviction_set_access(worker, worker->partitions, worker->owned, worker->owned_count);
     (void)gf_settings_spared(&worker->settings, &worker->maxmemory.spared); /* it was checked */
     gf_activity_stir_all(worker);
 }

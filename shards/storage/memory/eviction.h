@@ -8,8 +8,7 @@
 #include <stdint.h>
 
 struct gf_keyspace;
-struct gf_keyspace_context;
-struct gf_settings;
+struct gf_partition;
 struct gf_worker;
 
 /* gf_eviction_include - keys that are on their way into a partition of this core may go, too.
@@ -44,9 +43,9 @@ int64_t gf_eviction_data_size(const struct gf_worker *worker);
  * that is freed in slices. false: no key was found this time. */
 bool gf_eviction_step(struct gf_worker *worker, int64_t size);
 
-/* gf_eviction_set_access - makes a partition note accesses as the policy needs them.
- * Returns whether that is a change. */
-bool gf_eviction_set_access(const struct gf_settings *settings,
-                            struct gf_keyspace_context *context);
+/* gf_eviction_set_access - makes partitions note accesses as the policy needs them. It passes over
+ * those that are lent; call it again when they are back. */
+void gf_eviction_set_access(const struct gf_worker *worker, struct gf_partition *const *partitions,
+                            const uint16_t *ids, uint32_t count);
 
 void gf_eviction_apply_settings(struct gf_worker *worker);

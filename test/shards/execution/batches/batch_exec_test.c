@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "shards/execution/jobs/job_fiber.h"
+#include "shards/storage/memory/eviction.h"
 #include "support/node_fixture.h"
 
 #define QUEUED "+QUEUED\r\n"
@@ -142,6 +143,54 @@ Test(rows, a_query_waits_for_a_queued_write)
     node_client_send(&clients[2], "FT.SEARCH i @t:{new} LIMIT 0 0\r\n");
     node_client_expect(&clients[2], "*1\r\n:2\r\n");
     cr_assert_eq(lock_rounds(), 0);
+}
+
+/* A script of core 0 gets the partition of core 1's key, and keeps it until core 0 turns again. */
+static const struct gf_partition *loan_make(void)
+{
+    const struct gf_router *router = &three.server.router;
+    const struct gf_partition *partition =
+        node_worker(&three, 1)->partitions[gf_router_partition(router, gf_bytes_of(keys[1]))];
+
+    node_client_play(&clients[0], "EVAL \"return redis.call('incr',KEYS[2])\" 2 @0 @1\n");
+    for (uint32_t i = 0; i < 10 && partition->owner != 0; i++) {
+        node_turn(&three, 0);
+        node_turn(&three, 1);
+    }
+    cr_assert_eq(partition->owner, 0);
+    return partition;
+}
+
+Test(rows, a_write_that_waits_for_a_loan_leaves_the_marks_to_the_borrower)
+{
+    ask(0, "FT.CREATE i SCHEMA t TAG\nFT.SEARCH i * LIMIT 0 0\n", "+OK\r\n*1\r\n:0\r\n");
+    (void)loan_make();
+    node_client_play(&clients[1], "HSET {@1}x t new\n");
+    node_client_send(&clients[2], "FT.SEARCH i @t:{new} LIMIT 0 0\r\n");
+    node_client_expect(&clients[2], "*1\r\n:1\r\n");
+    node_client_expect(&clients[1], ":1\r\n");
+    node_client_expect(&clients[0], ":1\r\n");
+}
+
+Test(rows, a_lent_partition_gets_a_new_policy_when_it_is_back)
+{
+    const struct gf_partition *partition = loan_make();
+    struct gf_worker *owner = node_enter(&three, 1);
+
+    owner->settings.maxmemory_policy = GF_ALLKEYS_LFU;
+    gf_eviction_apply_settings(owner);
+    cr_assert_not(partition->context.lfu);
+    node_client_expect(&clients[0], ":1\r\n");
+    cr_assert(partition->context.lfu);
+}
+
+Test(rows, an_exec_has_the_policy_that_it_sets)
+{
+    ask(0,
+        "MULTI\nINCR @0\nINCR @1\nCONFIG SET maxmemory-policy allkeys-lfu\nDEL @1\nINCR @1\nOBJECT "
+        "FREQ @1\nEXEC\n",
+        "+OK\r\n" QUEUED QUEUED QUEUED QUEUED QUEUED QUEUED
+        "*6\r\n:1\r\n:1\r\n+OK\r\n:1\r\n:1\r\n:5\r\n");
 }
 
 Test(rows, a_pipeline_keeps_its_order_for_who_counts_keys)
