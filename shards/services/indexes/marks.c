@@ -83,7 +83,9 @@ void gf_marks_add_changed(struct gf_marks *marks, struct gf_bytes key)
     struct gf_dict *keys = bulk_join(marks) ? &marks->bulk : &marks->changed;
     uint64_t count = gf_dict_count(keys);
 
-    GF_ASSERT(marks->instance->worker->partitions[marks->partition]->owner == gf_core_here()->id);
+    /* With mixed leaders, the keys may be a follower's, which no loan takes along. */
+    GF_VERIFY(marks->instance->worker->layout.mixes_leaders ||
+              marks->instance->worker->partitions[marks->partition]->owner == gf_core_here()->id);
     if (marks->has_overflowed)
         return;
     marks->has_overflowed =
@@ -160,7 +162,7 @@ bool gf_marks_are_done(const struct gf_marks *marks, const struct gf_partition *
     return gf_marks_are_valid(marks, partition) && !marks->lacks_fields &&
            (marks->is_backfilling ||
             (!gf_marks_are_scanning(marks) && gf_dict_count(&marks->backfill) == 0)) &&
-           marks->bulk_slots == 0 && gf_dict_count(&marks->foreseen) == 0 &&
+           marks->bulk_slots == 0 && (marks->is_hidden || gf_dict_count(&marks->foreseen) == 0) &&
            gf_dict_count(&marks->changed) + gf_dict_count(&marks->pending) == 0;
 }
 
