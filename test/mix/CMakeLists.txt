@@ -17,3 +17,7 @@ foreach(layout seed IN ZIP_LISTS layouts seeds)
   # Each can keep both CPUs busy.
   set_tests_properties(mix_${layout} mix_${layout}_cold PROPERTIES RESOURCE_LOCK mix)
 endforeach()
+# In this plan, cores borrow partitions while their owners queue writes and change settings.
+gf_add_test(mix_under_tsan BUILDS tsan LIMIT 600 LABELS e2e NEEDS backup
+            COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/mix.py --server $<TARGET_FILE:gofish>
+                    single --seeds 7101 --seconds 20 ${redis})
