@@ -3,6 +3,8 @@
 
 import binascii
 import os
+import select
+import socket
 import sys
 import tempfile
 import time
@@ -12,7 +14,8 @@ from pathlib import Path
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from cluster_nodes import Cluster                                  # noqa: E402
-from spread_nodes import Convertible, Spread                       # noqa: E402
+from spread_nodes import Convertible, Spread, info                 # noqa: E402
+from spread_placement import rows                                  # noqa: E402
 from support import resp                                           # noqa: E402
 from support.fixture import eventually, run, shell, start_server   # noqa: E402
 from support.server import COLD, COLD_OPTIONS, Server              # noqa: E402
@@ -38,6 +41,13 @@ def command(line):
 
 def detail_of(entry):
     return next((name for name in DETAILS if name in entry), None)
+
+
+def arrived(client):
+    try:
+        return client.sock.recv(1 << 16, socket.MSG_PEEK) if select.select([client.sock], [], [], 0)[0] else b""
+    except ConnectionError:
+        return b""
 
 
 class Case(unittest.TestCase):
@@ -479,6 +489,81 @@ class Following(Case):
     def test_the_source_swaps_its_databases(self):
         self.source.pipeline([["SELECT", 1], ["SET", "k2", "swapped"], ["SWAPDB", 0, 1]])
         self.wait_copy({"k2": "swapped"})
+
+
+class Commits(Case):
+    """An entry is shown only once it is committed. A client's XADD stands for a delivery, because the test
+    must know when it has run."""
+
+    def readers(self, stream, other):
+        """Pipelines, for all ways that a command can take. `other` is a key of another core or node."""
+        whole, both = ["XRANGE", stream, "-", "+"], ["STREAMS", stream, other, 0, 0]
+        script = "redis.call('EXISTS', KEYS[2]) return redis.call('XRANGE', KEYS[1], '-', '+')"
+        return [[whole], [["CLIENT", "DURABILITY", "ASYNC"], whole], [["XINFO", "STREAM", stream]],
+                [["XREAD", "STREAMS", stream, 0]], [["XREAD", *both]], [["XREAD", "BLOCK", 0, *both]],
+                [["XREADGROUP", "GROUP", "late", "me", "STREAMS", stream, ">"]],
+                [["MULTI"], whole, ["EXEC"]], [["MULTI"], ["EXISTS", other], whole, ["EXEC"]],
+                [["EVAL", script, 2, stream, stream]], [["EVAL", script, 2, stream, other]]]
+
+    def begin(self, node, pipeline):
+        client = self.enterContext(node.client(PATIENCE_S))
+        client.send_raw(b"".join(map(resp.encode, pipeline)))
+        return client, pipeline
+
+    def check(self, stream, other, entrances, followers):
+        """The stream's leader is in use."""
+        self.send(f"FEED.CREATE {stream} PREFIX none", f"XGROUP CREATE {stream} early 0 MKSTREAM",
+                  f"XGROUP CREATE {stream} late 0", "CLIENT DURABILITY ASYNC")
+        blocked = [["XREAD", "BLOCK", 0, "STREAMS", stream, 0], ["XREAD", "BLOCK", 0, "STREAMS", other, stream, 0, 0],
+                   ["XREADGROUP", "GROUP", "early", "me", "BLOCK", 0, "STREAMS", stream, ">"]]
+        readers = [self.begin(entrances[-1], [request]) for request in blocked]
+        self.wait(lambda: sum(int(info(node, "clients")["blocked_clients"]) for node in entrances) >= len(blocked))
+        for node in followers:
+            node.pause()
+        try:
+            self.send(f"XADD {stream} * secret 1")
+            readers += [self.begin(node, it) for node in entrances for it in self.readers(stream, other)
+                        if node is entrances[-1] or it[0][0] != "XREADGROUP"]
+            time.sleep(0.3)
+            early = [pipeline for client, pipeline in readers if b"secret" in arrived(client)]
+        finally:
+            for node in followers:
+                node.resume()
+        self.assertEqual(early, [])
+        for client, pipeline in readers:
+            self.assertIn("secret", repr([resp.plain(client.read()) for _ in pipeline]), pipeline)
+
+    def test_on_one_node(self):
+        self.start("--durability", "async")
+        for stream, other in ("{a}feed", "{b}other"), ("{b}feed", "{a}other"):
+            self.send(f"FEED.CREATE {stream} PREFIX none", f"XGROUP CREATE {stream} late 0 MKSTREAM")
+            for number, pipeline in enumerate(self.readers(stream, other), 1):
+                self.send(f"XADD {stream} {number}-1 secret {number}")
+                self.assertIn(f"{number}-1", repr(self.send(*pipeline)))
+                self.server.kill()
+                self.restart("--durability", "async")
+                self.assertEqual(self.send(f"XLEN {stream}"), number, pipeline)
+
+    def test_with_one_leader(self):
+        for durability in "async", "sync":
+            with self.subTest(durability), \
+                    Cluster("--partitions", 8, "--durability", durability, cores=2, election_ms=3000) as cluster:
+                cluster.wait_ready()
+                self.use(leader := cluster.wait_leader())
+                for stream, other in ("a", "b"), ("b", "a"):
+                    self.check(f"{{{stream}}}feed", f"{{{other}}}other", [leader], cluster.others(leader))
+
+    def test_in_a_spread_database(self):
+        cluster = self.enterContext(Spread("--durability", "async", size=5, copies_count=3, partitions=16,
+                                           election_ms=3000))
+        cluster.wait_settled()
+        self.use(cluster[0])
+        stream = cluster.key_on(cluster[0], "feed")
+        partition, = rows(cluster[0], "KEY", stream).values()
+        followers = [node for node in cluster.others(cluster[0]) if f":{node.port}" in partition["copies"]]
+        self.assertEqual(len(followers), 2)
+        stranger = cluster.others(cluster[0], *followers)[0]
+        self.check(stream, cluster.key_on(stranger), [cluster[0], stranger], followers)
 
 
 class Clusters(Case):

@@ -113,20 +113,15 @@ class Copy:
                 run.journal.append(f"entry {self.last_id} {brief(fields)}")
             if entry["id"] not in self.ids:
                 requests += self._requests_for(entry)
-            elif run.plan.durability == "sync" or not run.plan.loses_nodes:
+            else:
                 run.found("a change arrives twice", brief(fields))
             self.ids.add(entry["id"])
         replies = self.conn.pipeline([[str(word).encode("latin-1") for word in it] for it in requests])
         for at, reply in enumerate(replies):
-            if errors(reply) and self._is_whole():
+            if errors(reply) and not self.has_gap:
                 run.found("an entry cannot be applied", f"{brief(requests[max(at - 2, 0):at + 1])}: {reply}")
         run.counts["entries"] += len(entries)
         return len(entries)
-
-    def _is_whole(self):
-        """A crash may take an `async` flush back, which the copy has made already."""
-        plan = self.run.plan
-        return not (self.has_gap or plan.durability == "async" and plan.loses_nodes and plan.flushes)
 
     def _comparable(self, data):
         """RESTORE raises the revision of a tree."""
@@ -143,7 +138,7 @@ class Copy:
             value[1] = self.deadlines.get(key)
             if value[0] == "hash":
                 value[2] = [(*field, at - POSTPONED_MS if at > 0 else at) for *field, at in value[2]]
-        if self._is_whole():
+        if not self.has_gap:
             run.counts["fed keys"] += len(got)
             compare(run, self._comparable(data), got, "in the copy of the feed")
 

@@ -368,7 +368,7 @@ static inline __attribute__((always_inline)) void command_run(struct runner *run
         result_add(runner, GF_BATCH_REPLY, size);
         runner->chunk_size += size;
     }
-    if (run->position > worker->durable.settled && !batched->caller.hasty)
+    if (run->position > worker->durable.settled || (run->position && gf_epochs_are_on(worker)))
         result_await_log(runner, run->position);
     if (GF_UNLIKELY(worker->audience.events_count != runner->events_count))
         result_await_events(runner);
@@ -472,7 +472,7 @@ static void batch_await(struct gf_worker *worker, struct gf_core_batch *batch, u
     batch->message = (struct gf_message){.kind = &kind, .home = batch->part.home};
     batch->settle = (struct gf_settle){.position = position, .done = batch_settled};
     batch->leave.done = batch_leave;
-    if (position != 0 && gf_durable_wait(worker, &batch->settle))
+    if (position != 0 && gf_epochs_wait(worker, &batch->settle))
         batch->is_early = true;
     else if (batch->is_early)
         gf_core_defer(worker->core, GF_PHASE_WORK, &batch->leave);

@@ -160,8 +160,7 @@ static inline bool gf_request_writes(const struct gf_request *request)
 /* gf_request_wait_for - the answer must wait until the disk has the log up to `position`. */
 static inline void gf_request_wait_for(struct gf_request *request, uint64_t position)
 {
-    if (GF_UNLIKELY(position > request->position) &&
-        (!request->caller.hasty || (request->command && gf_command_is_strict(request->command))))
+    if (GF_UNLIKELY(position > request->position))
         request->position = position;
 }
 

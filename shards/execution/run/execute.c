@@ -233,6 +233,12 @@ static __attribute__((noinline)) void run_strict(struct gf_worker *worker, struc
         run->position = gf_durable_certain_key(worker, run->key_hash);
 }
 
+static inline bool run_reads_feed(const struct gf_worker *worker, const struct gf_run *run)
+{
+    return GF_UNLIKELY(worker->destinations != NULL) && worker->record.on &&
+           gf_feed_stream_is_read(worker, run->command, run->words, run->words_count);
+}
+
 /* What it changes goes to the log. */
 static void run_recorded(struct gf_worker *worker, struct gf_run *run, struct gf_exec *x)
 {
@@ -254,6 +260,10 @@ static void run_recorded(struct gf_worker *worker, struct gf_run *run, struct gf
     run->position = worker->durable.sync ? gf_durable_answers(worker, run, x->changed) : 0;
     if (GF_UNLIKELY(worker->attention & GF_ATTENTION_LOADING) && x->changed && run->position == 0)
         run->position = gf_durable_while_loading(worker);
+    if (run->caller.hasty)
+        run->position = 0;
+    if (run->position == 0 && run_reads_feed(worker, run))
+        run->position = gf_durable_changes(worker);
 }
 
 static inline void run_logged(struct gf_worker *worker, struct gf_run *run, struct gf_exec *x)
@@ -293,7 +303,7 @@ static __attribute__((noinline)) void run_hinted(struct gf_worker *worker, struc
     gf_capture_prepare(&capture);
     run_logged(worker, run, x);
     gf_capture_end(&capture);
-    if (capture.has_stamped && !x->changed && worker->durable.sync)
+    if (capture.has_stamped && !x->changed && worker->durable.sync && !run->caller.hasty)
         run->position = gf_durable_answers(worker, run, true);
 }
 
@@ -428,7 +438,8 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
         run_refuse(worker, run, obstacle);
         return;
     }
-    if (GF_UNLIKELY(worker->cold != NULL) && run_is_cold(worker, run, &x)) {
+    if ((GF_UNLIKELY(worker->cold != NULL) && run_is_cold(worker, run, &x)) ||
+        (timer_of(worker, run) != worker && run_reads_feed(worker, run))) { /* it awaits this log */
         run->postponed = true;
         return;
     }
@@ -530,8 +541,8 @@ execute(struct gf_conn *conn, const struct gf_caller *caller, struct gf_worker *
         else
             gf_answer_parked(conn, request);
     }
-    if (GF_UNLIKELY(run.position != 0) && (!caller->hasty || gf_command_is_strict(run.command)))
-        conn->position = run.position > conn->position ? run.position : conn->position;
+    if (GF_UNLIKELY(run.position != 0) && run.position > conn->position)
+        conn->position = run.position;
     if (GF_UNLIKELY(run.postponed))
         worker->request_hooks->postpone(conn, worker, ahead, words);
     else if (GF_UNLIKELY(run.duration_ns >= worker->notable_ns))

@@ -310,7 +310,7 @@ static bool awaits_log(const struct gf_worker *worker, const struct gf_job *job)
 {
     if (job->is_plain && job->transaction && !gf_transaction_uses_data(job->transaction))
         return false;
-    return job->is_strict || worker->durable.sync;
+    return job->is_strict || (worker->durable.sync && !job->request->caller.hasty);
 }
 
 static void jobs_finish(struct gf_hold *hold)
@@ -323,7 +323,6 @@ static void jobs_finish(struct gf_hold *hold)
     while ((job = gf_job_of(gf_list_pop_front(&batch->ran)))) {
         if (!job->has_passed_turn)
             gf_job_queue_add(hold->worker, gf_job_pass_turn(job));
-        job->request->caller.hasty &= !job->is_strict;
         if (awaits_log(hold->worker, job))
             gf_request_wait_for(job->request, batch->position);
         gf_job_finish(hold->worker, job, batch->position);

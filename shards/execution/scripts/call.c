@@ -24,6 +24,7 @@
 #include "shards/execution/scripts/sort_job.h"
 #include "shards/execution/transactions/transaction_run.h"
 #include "shards/server.h"
+#include "shards/storage/hints/feed_stream.h"
 #include "shards/worker.h"
 
 struct gf_caller gf_call_caller(const struct gf_batch *batch, uint32_t db, uint8_t resp,
@@ -38,6 +39,16 @@ struct gf_caller gf_call_caller(const struct gf_batch *batch, uint32_t db, uint8
 }
 
 /* ---- on keys ------------------------------------------------------------------------------- */
+
+void gf_call_note_strict(struct gf_batch *batch, const struct gf_call *call)
+{
+    const struct gf_worker *worker = batch->hold.worker;
+
+    if (worker->record.on &&
+        (gf_command_is_strict(call->command) ||
+         gf_feed_stream_is_read(worker, call->command, call->words, call->words_count)))
+        batch->job->is_strict = batch->hold.txn.terms.is_strict = true;
+}
 
 /* A command job or a SORT is checked for room again, because it can still be refused whole.
  *
@@ -74,8 +85,7 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
         gf_reply_end(&reply);
         return;
     }
-    if (GF_UNLIKELY(gf_command_is_strict(call->command)) && worker->record.on)
-        batch->job->is_strict = batch->hold.txn.terms.is_strict = true;
+    gf_call_note_strict(batch, call);
     if (late)
         gf_late_keys_before(&batch->hold, call);
     gf_run_command(worker, &run);
@@ -191,10 +201,11 @@ static enum gf_txn_verdict run_anywhere(struct gf_batch *batch, struct gf_call *
     const struct gf_over_nodes_hooks *hooks = batch->hold.worker->scripts->over_nodes;
     enum gf_txn_verdict verdict;
 
-    if (GF_UNLIKELY(hooks != NULL) && !batch->job->is_plain &&
-        hooks->on_keys(batch, call, &verdict))
-        return verdict;
-    return gf_call_on_keys_here(batch, call);
+    if (GF_LIKELY(!hooks) || batch->job->is_plain || !hooks->on_keys(batch, call, &verdict))
+        return gf_call_on_keys_here(batch, call);
+    batch->job->is_strict |=
+        gf_feed_stream_is_read(batch->hold.worker, call->command, call->words, call->words_count);
+    return verdict;
 }
 
 /* The reply of the drop replaces that of the flush, so the client learns if the indexes stay. */

@@ -25,6 +25,9 @@ struct gf_call {
 struct gf_caller gf_call_caller(const struct gf_batch *batch, uint32_t db, uint8_t resp,
                                 enum gf_reply_limit budget);
 
+/* gf_call_note_strict - the job's answer waits for the commit, if that of the call would. */
+void gf_call_note_strict(struct gf_batch *batch, const struct gf_call *call);
+
 /* gf_call_on_keys - a command without GF_HOME: get its keys, and run it. Unless it returns GO, it
  * has not run. */
 enum gf_txn_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call);

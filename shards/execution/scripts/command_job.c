@@ -16,7 +16,9 @@
 static enum gf_txn_verdict stand_in_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_hold *hold = &batch->hold;
+    struct gf_call call = gf_job_call(job);
 
+    gf_call_note_strict(batch, &call);
     hold->may_restart = false;
     job->request->row.now_ms = hold->slice.now_ms;
     gf_waiter_run_held(job->request, &hold->slice, gf_hold_staged(hold));

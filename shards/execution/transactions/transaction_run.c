@@ -141,6 +141,7 @@ static bool run_at_once(struct gf_worker *worker, struct gf_request *request)
                               .worker = worker,
                               .transaction = transaction,
                               .now_ms = gf_core_now_ms(worker->core)};
+    bool awaits_all = gf_embargo_is_on(worker) && gf_transaction_uses_data(transaction); /* WATCH */
     struct gf_timing_span span;
 
     GF_ASSERT(!transaction->needs_job);
@@ -148,11 +149,11 @@ static bool run_at_once(struct gf_worker *worker, struct gf_request *request)
     gf_epoch_refresh(worker);
     if (gf_transaction_open_reply(worker, transaction))
         gf_transaction_run(transaction, &at_once.runner);
-    else if (worker->record.on) /* the abort tells of a change */
-        gf_request_wait_for(request, gf_durable_seen(worker));
+    else
+        awaits_all = worker->record.on; /* the abort tells of a change */
     gf_timing_batch(worker);
-    if (gf_embargo_is_on(worker) && gf_transaction_uses_data(transaction))
-        gf_request_wait_for(request, gf_durable_seen(worker)); /* for WATCH, too */
+    if (awaits_all && !request->caller.hasty)
+        gf_request_wait_for(request, gf_durable_seen(worker));
     transaction->duration_ns = gf_timing_measure(worker, &span);
     return true;
 }

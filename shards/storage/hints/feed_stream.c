@@ -91,6 +91,18 @@ bool gf_feed_stream_add(struct gf_key_edit *stream, const struct gf_destination 
     return xadd_run(stream, &xadd, key, record);
 }
 
+bool gf_feed_stream_is_read(const struct gf_worker *worker, const struct gf_command *command,
+                            const struct gf_bytes *words, uint32_t count)
+{
+    uint32_t at = (uint32_t)command->key_first, end = command->find_keys ? count : at + 1;
+
+    if (!worker->destinations || !(command->flags & (GF_READ | GF_BLOCKING)))
+        return false;
+    while (at < end && !gf_destinations_find_feed(worker->destinations, words[at]))
+        at++;
+    return at < end;
+}
+
 struct gf_id gf_feed_stream_last_id(const struct gf_key_edit *edit)
 {
     const struct gf_object *object = gf_key_edit_peek(edit, 0, edit->cause.now_ms);

@@ -28,6 +28,11 @@ void gf_feed_stream_set_receipt(struct gf_key_edit *stream, struct gf_bytes part
 bool gf_feed_stream_add(struct gf_key_edit *stream, const struct gf_destination *feed,
                         struct gf_bytes key, const struct gf_feed_record *record);
 
+/* gf_feed_stream_is_read - the command may show entries of a feed. Its answer then waits for the
+ * commit: a reader that went on from an entry that is undone could pass those that replace it. */
+bool gf_feed_stream_is_read(const struct gf_worker *worker, const struct gf_command *command,
+                            const struct gf_bytes *words, uint32_t count);
+
 /* gf_feed_stream_last_id - of whatever stream the edit's key holds in memory; or zero. */
 struct gf_id gf_feed_stream_last_id(const struct gf_key_edit *edit);
 
