@@ -2,6 +2,7 @@
 #include "shards/execution/clients/client_memory.h"
 
 #include "core/core.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/server.h"
@@ -12,16 +13,6 @@
 #define ALIKE_PART 8           /* clients within this part of the largest are closed in any order */
 #define WINDOW_MIN 16u         /* requests in flight */
 #define WINDOW_SIZE (256u << 10) /* bytes of their replies, beyond that number */
-
-static size_t load(const _Atomic size_t *size)
-{
-    return atomic_load_explicit(size, memory_order_relaxed);
-}
-
-static void store(_Atomic size_t *size, size_t value)
-{
-    atomic_store_explicit(size, value, memory_order_relaxed);
-}
 
 static bool may_close(const struct gf_conn *conn)
 {
@@ -45,7 +36,7 @@ static void book(struct gf_conn *conn, size_t size)
         gf_list_push_back(&memory->conns, &conn->counted_link);
     else if (conn->counted_size > 0 && size == 0)
         gf_list_remove(&conn->counted_link);
-    store(&memory->size, load(&memory->size) - conn->counted_size + size);
+    gf_figure_store(&memory->size, gf_figure_load(&memory->size) - conn->counted_size + size);
     conn->counted_size = size;
 }
 
@@ -58,9 +49,9 @@ static size_t victim_size_min(const struct gf_worker *worker)
 
     for (uint16_t core = 0; core < server->cores_count; core++) {
         const struct gf_client_memory *memory = &server->workers[core].client_memory;
-        size_t candidate = load(&memory->largest_size);
+        size_t candidate = gf_figure_load(&memory->largest_size);
 
-        size += load(&memory->size);
+        size += gf_figure_load(&memory->size);
         largest_size = candidate > largest_size ? candidate : largest_size;
     }
     if (size <= worker->maxmemory.clients_limit || largest_size == 0)
@@ -94,7 +85,7 @@ static void recount(struct gf_client_memory *memory)
         if (may_close(conn) && conn->counted_size > largest_size)
             largest_size = conn->counted_size;
     }
-    store(&memory->largest_size, largest_size);
+    gf_figure_store(&memory->largest_size, largest_size);
 }
 
 /* Returns whether it closed any. */
@@ -140,8 +131,8 @@ void gf_client_memory_count(struct gf_conn *conn)
         return;
     if (gf_timer_is_idle(&memory->recount))
         gf_timer_start(conn->worker->core, &memory->recount, RECOUNT_NS);
-    if (may_close(conn) && conn->counted_size > load(&memory->largest_size))
-        store(&memory->largest_size, conn->counted_size);
+    if (may_close(conn) && conn->counted_size > gf_figure_load(&memory->largest_size))
+        gf_figure_store(&memory->largest_size, conn->counted_size);
 }
 
 bool gf_client_memory_enforce(struct gf_conn *conn)

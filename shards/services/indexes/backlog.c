@@ -5,6 +5,7 @@
 
 #include "modules/index/statistics.h"
 #include "shards/base/partitions/keys.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/execution/dispatch/admission.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/transactions/transaction.h"
@@ -30,11 +31,6 @@
 #define UNDER_WAY_MAX 32u        /* requests of a connection, soon after a hold */
 #define PATIENCE_NS 500000000u   /* between two writes of a connection, in a hold that lasts */
 #define ATTENTION_NS 1000000000u /* that a core checks its writes after it has seen a hold */
-
-static uint64_t at_most(uint64_t value, uint64_t max)
-{
-    return value < max ? value : max;
-}
 
 /* ---- holds ----------------------------------------------------------------------------------- */
 
@@ -204,8 +200,8 @@ static void backlog_measure(struct gf_instance *instance)
         backlog->scanned_count += gf_dict_count(&instance->marks[i].pending);
     }
     backlog->document_size = document_size(instance->index);
-    backlog->changes_max = at_most(CHANGES_SIZE_MAX / (backlog->document_size + 1),
-                                   worker->settings.search_max_pending);
+    backlog->changes_max = gf_lesser(CHANGES_SIZE_MAX / (backlog->document_size + 1),
+                                     worker->settings.search_max_pending);
     backlog->progress_ns = worker->core->now_ns;
     backlog->is_stalled = false;
     hold_look(instance);
@@ -282,11 +278,12 @@ void gf_backlog_count_vectors(struct gf_instance *instance)
     if (backlog->takes_changes && now.unlinked_count > backlog->unlinked_count)
         backlog->written_count += now.unlinked_count - backlog->unlinked_count;
     backlog->unlinked_count = now.unlinked_count;
-    backlog->written_count = at_most(backlog->written_count, now.unlinked_count);
+    backlog->written_count = gf_lesser(backlog->written_count, now.unlinked_count);
     if (backlog->written_count > limit) {
         uint64_t price = now.unlinked_count > 2 * limit ? 2 : 1;
 
-        backlog->debt = at_most(backlog->debt + price * (backlog->written_count - limit), DEBT_MAX);
+        backlog->debt =
+            gf_lesser(backlog->debt + price * (backlog->written_count - limit), DEBT_MAX);
         backlog->written_count = limit;
         hold_look(instance);
     }
@@ -301,10 +298,12 @@ void gf_backlog_pay(struct gf_instance *instance, uint64_t count)
     uint64_t before = backlog->unlinked_count;
 
     if (instance->index) /* only the writer raises it, because that may be a debt */
-        backlog->unlinked_count = at_most(gf_index_backlog(instance->index).unlinked_count, before);
+        backlog->unlinked_count =
+            gf_lesser(gf_index_backlog(instance->index).unlinked_count, before);
     if (backlog->debt == 0)
-        backlog->written_count -= at_most(before - backlog->unlinked_count, backlog->written_count);
-    backlog->debt -= at_most(count, backlog->debt);
+        backlog->written_count -=
+            gf_lesser(before - backlog->unlinked_count, backlog->written_count);
+    backlog->debt -= gf_lesser(count, backlog->debt);
     hold_look(instance);
 }
 

@@ -2,6 +2,7 @@
 #include "shards/services/to_redis/rounds.h"
 
 #include "core/alloc.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/services/to_redis/outflow.h"
 #include "shards/services/to_redis/query.h"
@@ -35,11 +36,6 @@ struct news {
     bool *is_replaced; /* by database; owned */
     int64_t age_ns;
 };
-
-static uint64_t earlier_of(uint64_t a_ns, uint64_t b_ns)
-{
-    return a_ns < b_ns ? a_ns : b_ns;
-}
 
 /* ---- progress -------------------------------------------------------------------------------- */
 
@@ -138,7 +134,7 @@ static bool round_run(struct rounds *rounds)
         rounds->sent.offset = outflow->offset;
     if (age_ns < (int64_t)(start_ns - rounds->reported_ns))
         rounds->reported_ns = start_ns - (age_ns > 0 ? (uint64_t)age_ns : 0);
-    rounds->sent.time_ns = earlier_of(rounds->reported_ns, postponed_ns);
+    rounds->sent.time_ns = gf_lesser(rounds->reported_ns, postponed_ns);
     rounds->sent.lacks_trees = outflow->trees.size > 0;
     rounds->sent.lacks_marks = outflow->marked_streams.size > 0;
     checkpoint_advance(rounds);

@@ -16,16 +16,6 @@
 #define REMOVAL_NS 500000000u      /* after a round, until its old files are gone */
 #define FREE_SIZE_MAX (1ull << 60) /* stands for a disk without a limit, and can be added to */
 
-static uint64_t load(const _Atomic uint64_t *figure)
-{
-    return atomic_load_explicit(figure, memory_order_relaxed);
-}
-
-static void store(_Atomic uint64_t *figure, uint64_t value)
-{
-    atomic_store_explicit(figure, value, memory_order_relaxed);
-}
-
 static const struct gf_disk_use *use_of(const struct gf_worker *worker, uint16_t id)
 {
     return &worker->server->workers[id].durable.use;
@@ -65,18 +55,18 @@ void gf_compact_publish(struct gf_worker *worker, bool goes_on)
     uint64_t placed = gf_journal_placed(worker->durable.journal);
     uint64_t claimed = goes_on ? gf_less(needed, placed) : 0;
 
-    store(&use->used, gf_compact_used_size(worker));
-    store(&use->placed, placed);
-    store(&use->needed, needed);
-    store(&use->claimed, claimed);
-    store(&use->reserve, reserve_size(worker));
+    gf_figure_store(&use->used, gf_compact_used_size(worker));
+    gf_figure_store(&use->placed, placed);
+    gf_figure_store(&use->needed, needed);
+    gf_figure_store(&use->claimed, claimed);
+    gf_figure_store(&use->reserve, reserve_size(worker));
     if (goes_on)
-        store(&use->rewriting_ns, worker->core->now_ns);
+        gf_figure_store(&use->rewriting_ns, worker->core->now_ns);
 }
 
 static bool rewrites(const struct gf_worker *worker, uint16_t id)
 {
-    uint64_t last_ns = load(&use_of(worker, id)->rewriting_ns);
+    uint64_t last_ns = gf_figure_load(&use_of(worker, id)->rewriting_ns);
 
     return last_ns != 0 && last_ns + REMOVAL_NS > worker->core->now_ns;
 }
@@ -114,13 +104,14 @@ void gf_compact_survey(struct gf_worker *worker)
     for (uint16_t id = 0; id < worker->server->cores_count; id++) {
         const struct gf_disk_use *use = use_of(worker, id);
 
-        size += load(&use->used);
-        placed += load(&use->placed);
-        counts_all &= load(&use->reserve) != 0;
+        size += gf_figure_load(&use->used);
+        placed += gf_figure_load(&use->placed);
+        counts_all &= gf_figure_load(&use->reserve) != 0;
         if (id == worker->core->id)
             continue;
-        compact->others_spare += (int64_t)load(&use->placed) - (int64_t)load(&use->needed);
-        compact->others_claimed += load(&use->claimed);
+        compact->others_spare +=
+            (int64_t)gf_figure_load(&use->placed) - (int64_t)gf_figure_load(&use->needed);
+        compact->others_claimed += gf_figure_load(&use->claimed);
     }
     if (!compact->counts_all || !any_rewrites(worker))
         compact->capacity = size + placed;
@@ -165,8 +156,8 @@ bool gf_compact_should_give(const struct gf_worker *worker)
         const struct gf_disk_use *use = use_of(worker, id);
 
         if (id != worker->core->id &&
-            load(&use->placed) + free_size <
-                load(&use->needed) + worker->settings.durability_segment_size)
+            gf_figure_load(&use->placed) + free_size <
+                gf_figure_load(&use->needed) + worker->settings.durability_segment_size)
             return true;
     }
     return false;
@@ -179,7 +170,7 @@ int64_t gf_compact_headroom(const struct gf_worker *worker)
     uint64_t reserves = 0;
 
     for (uint16_t id = 0; id < worker->server->cores_count; id++)
-        reserves += load(&use_of(worker, id)->reserve);
+        reserves += gf_figure_load(&use_of(worker, id)->reserve);
     return (int64_t)worker->compact.capacity - (int64_t)reserves;
 }
 

@@ -7,6 +7,7 @@
 #include "core/daemon.h"
 #include "core/log.h"
 #include "modules/keyspace/keyspace.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -28,16 +29,6 @@ static const char *size_text(uint64_t size, char text[SIZE_TEXT])
     return text;
 }
 
-static uint64_t load(const _Atomic uint64_t *number)
-{
-    return atomic_load_explicit(number, memory_order_relaxed);
-}
-
-static void store(_Atomic uint64_t *number, uint64_t value)
-{
-    atomic_store_explicit(number, value, memory_order_relaxed);
-}
-
 void gf_progress_sum(const struct gf_worker *worker, struct gf_progress_sum *ret_sum)
 {
     const struct gf_server *server = worker->server;
@@ -46,10 +37,10 @@ void gf_progress_sum(const struct gf_worker *worker, struct gf_progress_sum *ret
     for (uint16_t core = 0; core < server->cores_count; core++) {
         const struct gf_progress *progress = &server->workers[core].progress;
 
-        sum.read += load(&progress->read);
-        sum.total += load(&progress->total);
-        sum.moved += load(&progress->moved);
-        sum.keys += load(&progress->keys);
+        sum.read += gf_figure_load(&progress->read);
+        sum.total += gf_figure_load(&progress->total);
+        sum.moved += gf_figure_load(&progress->moved);
+        sum.keys += gf_figure_load(&progress->keys);
     }
     sum.elapsed_ms = (worker->core->now_ns - server->started_ns) / 1000000u;
     if (sum.read > 0 && sum.total > sum.read)
@@ -117,8 +108,8 @@ static void look(struct gf_worker *worker)
         known++;
     if (known > 0 && known < logs)
         total = total / known * logs;
-    store(&progress->total, total);
-    store(&progress->read, read < total ? read : total);
+    gf_figure_store(&progress->total, total);
+    gf_figure_store(&progress->read, read < total ? read : total);
 }
 
 static void progress_fired(struct gf_timer *timer)
@@ -129,7 +120,7 @@ static void progress_fired(struct gf_timer *timer)
     if (!worker->durable.open)
         look(worker);
     else if (worker->loading.moves)
-        store(&progress->moved, worker->owned_count - worker->compact.wanted);
+        gf_figure_store(&progress->moved, worker->owned_count - worker->compact.wanted);
     if (worker->core->id == 0 && worker->core->now_ns - progress->said_ns >= SAY_NS) {
         progress->said_ns = worker->core->now_ns;
         say(worker);
@@ -171,5 +162,5 @@ void gf_progress_loaded(struct gf_worker *worker)
         for (uint32_t db = 0; db < worker->settings.databases; db++)
             keys += partition->databases[db] ? gf_keyspace_count(partition->databases[db]) : 0;
     }
-    store(&worker->progress.keys, keys);
+    gf_figure_store(&worker->progress.keys, keys);
 }

@@ -9,6 +9,7 @@
 #include "core/log.h"
 #include "raft/refresh.h"
 #include "raft/replicas.h"
+#include "shards/base/placement/directory.h"
 #include "shards/server.h"
 #include "shards/storage/log/dispute.h"
 #include "shards/storage/log/quarantine.h"
@@ -68,11 +69,6 @@ struct gf_repair {
     uint64_t rebuild_ns; /* DISSENTING, DOUBTED: when it waits no longer */
 };
 
-static uint64_t timeouts_ns(const struct gf_worker *worker, uint32_t count)
-{
-    return count * worker->settings.cluster_election_timeout * 1000000u;
-}
-
 static enum gf_stance stance_of(const struct gf_repair *it)
 {
     if (it->state == SOUND || it->state == KEPT)
@@ -118,11 +114,12 @@ static void copy_want(struct gf_worker *worker, uint16_t partition, uint64_t ind
         return;
     }
     GF_ASSERT(it->state != FAILED);
-    if (it->state != LOADING && now_ns > it->ask_ns + timeouts_ns(worker, DELAY_TIMEOUTS_MAX))
+    if (it->state != LOADING &&
+        now_ns > it->ask_ns + gf_directory_timeouts_ns(worker, DELAY_TIMEOUTS_MAX))
         it->delay_timeouts = 0;
     it->index = index;
     it->steady_ns = now_ns;
-    it->ask_ns = now_ns + timeouts_ns(worker, it->delay_timeouts);
+    it->ask_ns = now_ns + gf_directory_timeouts_ns(worker, it->delay_timeouts);
     if (it->delay_timeouts < DELAY_TIMEOUTS_MAX)
         it->delay_timeouts = it->delay_timeouts > 0 ? 4 * it->delay_timeouts : DELAY_TIMEOUTS;
 }
@@ -133,7 +130,7 @@ static void copy_ask(struct gf_worker *worker, uint16_t partition, uint64_t inde
 
     if (worker->core->now_ns < it->ask_ns)
         return;
-    it->ask_ns = worker->core->now_ns + timeouts_ns(worker, 1);
+    it->ask_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, 1);
     gf_refresh_ask(worker->durable.replicas, partition, index);
 }
 
@@ -188,7 +185,8 @@ void gf_repair_doubt(struct gf_worker *worker, uint16_t partition, bool is_outvo
     it->has_heir = false;
     it->steady_ns = worker->core->now_ns;
     it->cause = is_outvoted ? CAUSE_OUTVOTED : CAUSE_TIE;
-    it->rebuild_ns = worker->core->now_ns + timeouts_ns(worker, is_outvoted ? HEIR_TIMEOUTS : 0);
+    it->rebuild_ns =
+        worker->core->now_ns + gf_directory_timeouts_ns(worker, is_outvoted ? HEIR_TIMEOUTS : 0);
     state_set(worker, partition, DOUBTED);
 }
 
@@ -470,7 +468,7 @@ void gf_repair_note_step(struct gf_worker *worker, uint16_t partition, uint32_t 
     if (it->state == DISSENTING && agrees)
         dissent_end(worker, partition);
     if (!it->has_voted)
-        it->rebuild_ns = worker->core->now_ns + timeouts_ns(worker, VERDICT_TIMEOUTS);
+        it->rebuild_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, VERDICT_TIMEOUTS);
     if (!it->opinion.is_complete || it->state == REPLAYING)
         return;
     it->has_voted = true;
@@ -533,7 +531,8 @@ static bool hearing_is_over(struct gf_worker *worker, uint16_t partition, bool l
     if (!leads || has_better != it->has_better)
         it->steady_ns = worker->core->now_ns;
     it->has_better = has_better;
-    return worker->core->now_ns >= it->steady_ns + timeouts_ns(worker, HEARING_TIMEOUTS);
+    return worker->core->now_ns >=
+           it->steady_ns + gf_directory_timeouts_ns(worker, HEARING_TIMEOUTS);
 }
 
 /* In either kind of cluster, a broken node hands over what it leads. */
@@ -587,7 +586,8 @@ static void copy_await(struct gf_worker *worker, uint16_t partition,
     if (it->state == INCOMPLETE && status->is_loading)
         it->hope_ns = now_ns; /* the keys may come further on */
     else if ((it->state == FAILED || it->state == INCOMPLETE) &&
-             (status->leads || now_ns > it->hope_ns + timeouts_ns(worker, PATIENCE_TIMEOUTS)))
+             (status->leads ||
+              now_ns > it->hope_ns + gf_directory_timeouts_ns(worker, PATIENCE_TIMEOUTS)))
         hope_end(worker, partition, status->follows);
 }
 

@@ -8,6 +8,7 @@
 #include "modules/keyspace/freed.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/eviction.h"
 #include "shards/storage/memory/shortage.h"
@@ -49,11 +50,6 @@ struct search {
     bool has_found;         /* a key or a field */
     bool has_large;         /* a value has more expired fields, or is freed in slices */
 };
-
-static uint64_t lesser(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 /* The keys of a partition that is not served may have gone to another node, which announces their
  * expiry. */
@@ -97,7 +93,7 @@ static bool fields_search(struct search *search, struct gf_keyspace *keyspace, u
     if (gf_keyspace_going_count(keyspace) == 0)
         return false;
     earlier_ms = gf_keyspace_take_freed_ms(keyspace);
-    search->purge_buckets += lesser(gf_table_lines(gf_keyspace_table(keyspace)), SLICE_BUCKETS);
+    search->purge_buckets += gf_lesser(gf_table_lines(gf_keyspace_table(keyspace)), SLICE_BUCKETS);
     search->has_large |= gf_keyspace_purge_slice(keyspace, SLICE_BUCKETS, until_ms);
     freed_ms = gf_keyspace_take_freed_ms(keyspace);
     gf_keyspace_note_freed(keyspace, freed_ms > earlier_ms ? freed_ms : earlier_ms);
@@ -110,7 +106,7 @@ static void partition_search(struct search *search, struct gf_partition *partiti
     int64_t size = gf_eviction_data_size(worker);
     uint64_t removed_before = search->removed;
     bool has_purged = false;
-    uint64_t until_ms = lesser(safe_time_ms(worker, partition->id), search->limit_ms);
+    uint64_t until_ms = gf_lesser(safe_time_ms(worker, partition->id), search->limit_ms);
     /* A command that pauses may be in the middle of a hash. */
     bool purges = search->purge_buckets < SLICE_BUCKETS &&
                   (worker->heap->pinned == 0 || gf_locks_is_quiet(&worker->locks, partition->id));
@@ -183,7 +179,7 @@ static void core_search(struct search *search)
 {
     struct gf_worker *worker = search->worker;
     uint32_t *next = &worker->background->next_reclaimed;
-    uint64_t left = lesser(worker->owned_count, RECLAIM_PARTITIONS);
+    uint64_t left = gf_lesser(worker->owned_count, RECLAIM_PARTITIONS);
     uint64_t begin_ns = 0;
 
     for (; left > 0 && !search->has_found && search->buckets < SLICE_BUCKETS; left--) {
@@ -266,7 +262,7 @@ size_t gf_expiry_reclaim_key(struct gf_worker *worker, uint16_t partition,
     GF_ASSERT(gf_locks_let_tidy(&worker->locks, partition));
     if (!may_reclaim(worker) || !gf_expiry_is_active(worker, partition))
         return 0;
-    until_ms = lesser(safe_time_ms(worker, partition), worker->background->between_commands_ms);
+    until_ms = gf_lesser(safe_time_ms(worker, partition), worker->background->between_commands_ms);
     size = gf_keyspace_remove_if_expired(victim->keyspace, victim->hash, until_ms);
     if (size > 0) {
         worker->counters.keys_expired++;

@@ -8,6 +8,7 @@
 #include "core/core.h"
 #include "modules/keyspace/heap.h"
 #include "raft/journal.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -42,7 +43,7 @@
 
 #define SMALL_COPIES_SIZE (256 * KIB)
 #define TURN_SIZE (2 * MIB)
-#define BURST_SIZE (1536 * KIB) /* values that are read ahead, and the copies of their entry */
+#define BURST_SIZE (1536 * KIB)    /* values that are read ahead, and the copies of their entry */
 #define FREED_SIZE_MIN (128 * KIB) /* two of the allocator's pages */
 #define FREED_SIZE_MAX (64 * MIB)
 #define FREED_DATA_SIZE_MAX (16 * MIB)
@@ -92,21 +93,16 @@ uint64_t gf_footprint_outside_size_max(const struct gf_worker *worker)
 
     if (gf_pressure_may_spill(worker))
         size += limit / HOLES_PART;
-    if (size > limit / OUTSIDE_PART_MAX)
-        size = limit / OUTSIDE_PART_MAX;
-    if (size + WORKING_SIZE > limit)
-        size = limit > WORKING_SIZE ? limit - WORKING_SIZE : 0;
+    size = gf_lesser(gf_lesser(size, limit / OUTSIDE_PART_MAX), gf_less(limit, WORKING_SIZE));
     return size > limit / OUTSIDE_PART ? size : limit / OUTSIDE_PART;
 }
 
 int64_t gf_footprint_burst_size(const struct gf_worker *worker)
 {
-    uint64_t size = worker->core->count * BURST_SIZE;
-    uint64_t size_max = worker->settings.maxmemory / BURST_PART;
-
     if (!gf_pressure_may_spill(worker) || !worker->memory_hooks->has_log(worker))
         return 0;
-    return (int64_t)(size < size_max ? size : size_max);
+    return (int64_t)gf_lesser(worker->core->count * BURST_SIZE,
+                              worker->settings.maxmemory / BURST_PART);
 }
 
 /* This core's share of a part of maxmemory; SIZE_MAX without a limit. */
@@ -120,10 +116,8 @@ static size_t share_of(const struct gf_worker *worker, uint32_t part)
 /* The same for buffers that every turn uses: too few of them cost system calls and page faults. */
 static size_t turn_share_of(const struct gf_worker *worker, uint32_t part)
 {
-    size_t size = share_of(worker, TURN_PART);
+    size_t size = gf_lesser(share_of(worker, TURN_PART), TURN_SIZE);
 
-    if (size > TURN_SIZE)
-        size = TURN_SIZE;
     return size > share_of(worker, part) ? size : share_of(worker, part);
 }
 
@@ -134,9 +128,7 @@ static size_t freed_size(const struct gf_worker *worker, enum gf_memory_kind kin
 
     if (kind == GF_MEMORY_BUFFERS)
         size = turn_share_of(worker, FREED_PART);
-    if (size < FREED_SIZE_MIN)
-        return FREED_SIZE_MIN;
-    return size < size_max ? size : size_max;
+    return size < FREED_SIZE_MIN ? FREED_SIZE_MIN : gf_lesser(size, size_max);
 }
 
 /* Blocks that were taken between the elements of a big value are alone on their pages once that is
@@ -175,19 +167,15 @@ size_t gf_footprint_requests_size(const struct gf_worker *worker)
 /* Bytes between maxmemory and the limit of the container, or the memory of the machine. */
 static uint64_t margin_size(const struct gf_worker *worker)
 {
-    uint64_t size = worker->server->memory_size, limit = worker->settings.maxmemory;
+    uint64_t size = worker->server->memory_size;
 
-    if (size == 0)
-        return UINT64_MAX;
-    return limit < size ? size - limit : 0;
+    return size == 0 ? UINT64_MAX : gf_less(size, worker->settings.maxmemory);
 }
 
 int64_t gf_footprint_copied_size_max(const struct gf_worker *worker)
 {
-    uint64_t by_limit = worker->settings.maxmemory / COPIED_PART_MAX;
-    uint64_t by_margin = margin_size(worker) / COPIED_MARGIN_PART;
-
-    return (int64_t)(by_limit < by_margin ? by_limit : by_margin);
+    return (int64_t)gf_lesser(worker->settings.maxmemory / COPIED_PART_MAX,
+                              margin_size(worker) / COPIED_MARGIN_PART);
 }
 
 /* The copies count once more, for the result that the command makes of them. */
