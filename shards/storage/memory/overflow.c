@@ -64,14 +64,6 @@ static uint64_t cold_used(const struct gf_worker *worker)
     return store ? atomic_load(&store->live_size) * worker->core->count : 0;
 }
 
-static uint64_t own_free(struct gf_worker *worker)
-{
-    uint64_t limit = cold_limit(worker), used = cold_used(worker);
-
-    return gf_maxmemory_free_size(worker) +
-           (limit > used && gf_pressure_may_spill(worker) ? limit - used : 0);
-}
-
 static uint8_t own_flags(const struct gf_worker *worker)
 {
     const struct gf_server *server = worker->server;
@@ -92,7 +84,7 @@ void gf_overflow_describe(struct gf_worker *worker, struct gf_vitals *vitals)
     uint64_t part = own_limit(worker) / PARTS;
 
     vitals->memory_limit = own_limit(worker) + cold_limit(worker);
-    vitals->memory_free = part > 0 ? coarse(own_free(worker) / part * part) : 0;
+    vitals->memory_free = part > 0 ? coarse(gf_ledger_capacity(worker) / part * part) : 0;
     vitals->data_size = data_size > 0 ? coarse((uint64_t)data_size) : 0;
     vitals->flags |= own_flags(worker);
     if (overflow->state != GF_OVERFLOW_NONE &&
@@ -213,13 +205,15 @@ static void state_advance(const struct look *look)
         overflow->halted_ns = look->worker->core->now_ns;
 }
 
-/* A start applies the log faster than the peers connect. */
+/* A start applies the log faster than the peers connect. A node that has caught up must not wait:
+ * its leaders would go on writing, and it would have to apply all that afterwards. */
 static bool awaits_peers(const struct look *look)
 {
     struct gf_vitals_tally tally;
 
     if (look->free_parts >= HALT_PARTS ||
-        is_past(look->worker, look->worker->maxmemory.overflow.begun_ns, START_TIMEOUTS))
+        is_past(look->worker, look->worker->maxmemory.overflow.begun_ns, START_TIMEOUTS) ||
+        !gf_replicas_standing(look->replicas).is_loading)
         return false;
     tally = gf_vitals_count(look->replicas, is_common, &look->own);
     return tally.groups_count > 0 && !tally.has_match;
