@@ -51,7 +51,7 @@ struct gf_core {
     struct gf_visits *visits;         /* owned */
     struct gf_multicasts *multicasts; /* owned */
     const struct gf_multicast_hooks *multicast_hooks; /* NULL: no core posts any */
-    bool is_spread; /* other cores have busy connections too; the owner sets it */
+    bool is_spread;                /* other cores have busy connections too; the owner sets it */
     uint32_t visit_count_max;      /* more messages are worth the peer's own thread; 0: no visits */
     _Atomic uint64_t visits_count; /* that this core has had, or was awake for */
     uint64_t sleeps_until_ns;      /* while it is open to visits */
@@ -67,6 +67,7 @@ struct gf_core {
     uint64_t coalesce_until_ns;
     struct gf_list deferred[GF_PHASES_COUNT]; /* gf_op.link */
     struct gf_memory_account memory;
+    struct gf_fiber *fiber;   /* that runs now; or NULL */
     gf_mesh_receive *receive; /* the mesh's door upward; set before the first turn */
     void *owner;              /* the upper layer's world on this core (struct gf_shard_core) */
     /* The owner's verdict on a buffer of `size` bytes for a client (protocol/reply_budget.h). */

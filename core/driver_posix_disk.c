@@ -119,6 +119,21 @@ int gf_posix_dir_sync(const char *path)
     return error;
 }
 
+/* A disk with larger sectors accepts O_DIRECT, and then refuses each read of one block. */
+static bool takes_direct_blocks(int handle)
+{
+#ifdef STATX_DIOALIGN
+    struct statx status;
+
+    if (statx(handle, "", AT_EMPTY_PATH, STATX_DIOALIGN, &status) == 0 &&
+        (status.stx_mask & STATX_DIOALIGN))
+        return status.stx_dio_offset_align <= GF_FILE_BLOCK &&
+               status.stx_dio_mem_align <= GF_FILE_BLOCK;
+#endif
+    (void)handle;
+    return true;
+}
+
 int gf_posix_file_open(struct gf_driver *driver, const char *path, uint32_t flags)
 {
     int mode = flags & GF_FILE_WRITE ? O_RDWR : O_RDONLY;
@@ -133,7 +148,7 @@ int gf_posix_file_open(struct gf_driver *driver, const char *path, uint32_t flag
         return gf_posix_error(errno);
     /* Not with the open, which may have made the file when it refuses this. Where it is refused,
      * the file goes through the cache. */
-    if (flags & GF_FILE_DIRECT)
+    if ((flags & GF_FILE_DIRECT) && takes_direct_blocks(handle))
         (void)fcntl(handle, F_SETFL, fcntl(handle, F_GETFL) | O_DIRECT);
     if ((flags & GF_FILE_SYNC) && fdatasync(handle) < 0) {
         error = gf_posix_error(errno);

@@ -7,6 +7,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/core.h"
 
 #define STACK_SIZE (512u * 1024u) /* the deepest JSON path takes half, or more under a sanitizer */
 #define GUARD_SIZE 4096u
@@ -38,6 +39,7 @@ struct gf_fiber {
     void (*main)(void *context);
     void *main_context;
     bool ended;
+    struct gf_stack_local local;
     char *stack; /* the lowest page is the guard; owned */
     size_t stack_size;
     struct place here;
@@ -107,6 +109,9 @@ static void fiber_main(struct gf_fiber *fiber)
     switch_end(NULL, &fiber->back_stack, &fiber->back_stack_size);
     for (;;) {
         fiber->main(fiber->main_context);
+        if (fiber->local.end)
+            fiber->local.end(&fiber->local);
+        fiber->local.end = NULL;
         fiber->ended = true;
         gf_fiber_leave(fiber);
     }
@@ -253,13 +258,19 @@ static void fiber_release(struct gf_fibers *fibers, struct gf_fiber *fiber)
 
 bool gf_fiber_enter(struct gf_fibers *fibers, struct gf_fiber *fiber)
 {
+    struct gf_core *core = gf_core_here();
+    struct gf_fiber *outer = core ? core->fiber : NULL;
     void *fake = NULL;
 
     GF_ASSERT(!fiber->ended);
+    if (core)
+        core->fiber = fiber;
     note_back(fiber);
     switch_begin(&fake, fiber->stack, fiber->stack_size, fiber->tsan);
     place_switch(fiber, &fiber->back, &fiber->here);
     switch_end(fake, NULL, NULL);
+    if (core)
+        core->fiber = outer;
     if (!fiber->ended)
         return false;
     fiber_release(fibers, fiber);
@@ -288,4 +299,9 @@ void gf_fiber_leave(struct gf_fiber *fiber)
     switch_begin(&fiber->fake, fiber->back_stack, fiber->back_stack_size, fiber->back_tsan);
     place_switch(fiber, &fiber->here, &fiber->back);
     switch_end(fiber->fake, &fiber->back_stack, &fiber->back_stack_size);
+}
+
+struct gf_stack_local *gf_fiber_local(struct gf_fiber *fiber)
+{
+    return &fiber->local;
 }

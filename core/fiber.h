@@ -20,6 +20,12 @@
 
 struct gf_fiber;
 
+/* What code on one stack keeps from call to call. A fiber's is ended with it. */
+struct gf_stack_local {
+    void *slots[2];
+    void (*end)(struct gf_stack_local *local); /* empties the slots; NULL: they are empty */
+};
+
 /* Fibers of one core. */
 struct gf_fibers {
     struct gf_list free; /* kept for reuse, few */
@@ -47,3 +53,6 @@ bool gf_fiber_enter(struct gf_fibers *fibers, struct gf_fiber *fiber);
 
 /* gf_fiber_leave - on the fiber: back to whoever entered it. Returns when it is entered again. */
 void gf_fiber_leave(struct gf_fiber *fiber);
+
+/* gf_fiber_local - gf_core.fiber says which fiber runs. */
+struct gf_stack_local *gf_fiber_local(struct gf_fiber *fiber);

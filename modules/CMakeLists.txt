@@ -235,6 +235,7 @@ gf_library(modules
   streams/stream_idle.c
   streams/stream_idmp.c
   streams/stream_lag.c
+  streams/stream_paging.c
   streams/stream_pieces.c
   streams/stream_rdb.c
   streams/stream_refs.c
@@ -279,6 +280,7 @@ gf_library(modules
 
   lists/deque.c
   lists/deque_middle.c
+  lists/deque_paging.c
   lists/digits.c
   lists/lists.c
   lists/lists_ends.c
@@ -361,6 +363,7 @@ gf_library(modules
   keyspace/merit.c
   keyspace/object.c
   keyspace/observer.c
+  keyspace/paging.c
   keyspace/payload.c
   keyspace/pieces.c
   keyspace/purge.c

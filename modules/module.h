@@ -70,6 +70,8 @@ enum gf_more_flag {
     GF_NEEDS_NO_VALUE = 1u << 2,
     /* Only for the server's own rows: it works on the hints of its key, and makes none. */
     GF_EDITS_HINTS = 1u << 3,
+    /* The same: of a long string on disk, it reads for itself what it needs. */
+    GF_READS_PART = 1u << 4,
 };
 
 /* How the answers of a command's parts become one, when its keys live on several cores. A part is

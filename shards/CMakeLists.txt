@@ -513,6 +513,7 @@ gf_library(shards
   execution/clients/encryption.c
   execution/clients/envelope.c
   execution/clients/file_budget.c
+  execution/clients/intake.c
   execution/clients/listener.c
   execution/clients/lobby.c
   execution/clients/pause.c
@@ -526,9 +527,13 @@ gf_library(shards
   storage/cold/cleaner.c
   storage/cold/cold.c
   storage/cold/command.c
+  storage/cold/extent_cache.c
+  storage/cold/extents.c
   storage/cold/fetch.c
   storage/cold/file.c
+  storage/cold/large_keys.c
   storage/cold/load.c
+  storage/cold/long_values.c
   storage/cold/offer.c
   storage/cold/page_in.c
   storage/cold/spill.c
@@ -541,9 +546,11 @@ gf_library(shards
   storage/memory/expiry.c
   storage/memory/footprint.c
   storage/memory/headroom.c
+  storage/memory/ledger.c
   storage/memory/maxmemory.c
   storage/memory/maxmemory_sizes.c
   storage/memory/overflow.c
+  storage/memory/passing.c
   storage/memory/pressure.c
   storage/memory/reclaim.c
   storage/memory/shortage.c

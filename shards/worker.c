@@ -215,6 +215,7 @@ static const struct gf_memory_hooks memory_hooks = {
     .announce = gf_upkeep_announce,
     .slice_done = serve_waiters,
     .spill = gf_cold_spill,
+    .deliver = gf_couriers_hurry,
 };
 
 /* Where the heap looks for an object's keyspace when it moves the object. */

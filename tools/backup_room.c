@@ -51,7 +51,8 @@ static void node_update(struct backup_room *room, struct backup_room_node *node,
     node->has_answered = true;
 }
 
-/* Earlier releases have no free_memory. */
+/* Earlier releases have no free_capacity, which counts the room for values on disk; the first have
+ * no free_memory either. */
 static void info_take(struct backup_room *room, const char *host, const char *port,
                       struct gf_bytes info)
 {
@@ -66,6 +67,8 @@ static void info_take(struct backup_room *room, const char *host, const char *po
     node->free_size = node->limit > resident ? node->limit - resident : 0;
     if (maxmemory > 0 && backup_field(info, "\nfree_memory:").size > 0)
         node->free_size = backup_field_number(info, "\nfree_memory:");
+    if (maxmemory > 0 && backup_field(info, "\nfree_capacity:").size > 0)
+        node->free_size = backup_field_number(info, "\nfree_capacity:");
     node->share = !gf_bytes_is(backup_field(info, "\nreplica_announced:"), "0"); /* a witness */
     node_update(room, node, backup_field_number(info, "\nevicted_keys:"));
 }
@@ -99,7 +102,8 @@ static void status_take(struct backup_room *room, struct gf_bytes status)
         } else if (gf_bytes_is(kind, "report")) {
             node = node_find(room, backup_field(line, "name="));
             node->limit = backup_field_number(line, ",maxmemory=");
-            node->free_size = backup_field_number(line, ",free_memory=");
+            node->free_size = backup_field_number(line, ",free_capacity=")
+                                  ?: backup_field_number(line, ",free_memory=");
             node_update(room, node, backup_field_number(line, ",evicted_keys="));
         }
     }
@@ -205,7 +209,9 @@ void backup_room_take(struct backup_room *room, uint64_t size)
             progress_rest(PAUSE_MS);
             continue;
         }
-        allowed = room->spare_size / ALLOWANCE_PART;
+        allowed = room->spare_size < backup_room_limit_min(room) ? room->spare_size
+                                                                 : backup_room_limit_min(room);
+        allowed /= ALLOWANCE_PART;
         allowed = allowed < ALLOWANCE_SIZE_MAX ? allowed : ALLOWANCE_SIZE_MAX;
         room->allowance_size = allowed > size ? allowed : size;
     }

@@ -34,6 +34,22 @@ bool gf_hash_gone(const struct gf_object *object, uint64_t now_ms)
     return !gf_hash_walk_next(&walk, &entry);
 }
 
+struct gf_deadlines gf_hash_deadlines(const struct gf_object *object)
+{
+    struct gf_deadlines it = {.first_ms = UINT64_MAX};
+    struct gf_dict_entry entry;
+    struct gf_hash_walk walk;
+
+    gf_hash_walk_all(&walk, object);
+    while (gf_hash_walk_next(&walk, &entry)) {
+        uint64_t deadline_ms = entry.expire_ms ?: UINT64_MAX;
+
+        it.first_ms = deadline_ms < it.first_ms ? deadline_ms : it.first_ms;
+        it.last_ms = deadline_ms > it.last_ms ? deadline_ms : it.last_ms;
+    }
+    return it;
+}
+
 /* Big ones. */
 
 static void hash_free(void *value)

@@ -13,6 +13,7 @@
 #include "modules/hashes/hashes_columns.h"
 #include "modules/hashes/hashes_packed.h"
 #include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/stub.h"
 #include "modules/module.h"
 #include "modules/shapes/dict.h"
 
@@ -114,6 +115,8 @@ struct gf_hash_packed gf_hash_packed_of(const struct gf_object *object);
 extern const struct gf_type gf_hash_type;
 /* gf_hash_gone - has every field expired? */
 bool gf_hash_gone(const struct gf_object *object, uint64_t now_ms);
+/* gf_hash_deadlines - it looks at all fields. */
+struct gf_deadlines gf_hash_deadlines(const struct gf_object *object);
 /* gf_hash_purge_fields - fields whose time has come go, of a big hash some. */
 void gf_hash_purge_fields(struct gf_purge *purge);
 /* gf_hash_backdate_fields - all such fields stay, but have expired by to_ms, an earlier time. */

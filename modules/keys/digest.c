@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "core/alloc.h"
 #include "core/hash.h"
 #include "modules/bloom/filter.h"
 #include "modules/hashes/hashes.h"
@@ -79,6 +80,20 @@ static bool bytes_part(struct run *run, struct gf_bytes bytes)
     run->hash = gf_hash64(bytes.data + from, size, run->hash + bytes.size);
     run->at[0] = from + size;
     return run->at[0] < bytes.size;
+}
+
+/* The same, of a string on disk. A part that cannot be read differs. */
+static bool long_stub_part(struct run *run, const struct gf_object *stub)
+{
+    size_t all = gf_object_cold_size(stub), from = least(run->at[0], all);
+    size_t size = least(all - from, PART_SIZE);
+    char *bytes = gf_alloc(GF_MEMORY_BUFFERS, PART_SIZE);
+
+    if (run->digest->stubs->copy_part(stub, from, size, bytes))
+        run->hash = gf_hash64(bytes, size, run->hash + all);
+    gf_free(GF_MEMORY_BUFFERS, bytes);
+    run->at[0] = from + size;
+    return run->at[0] < all;
 }
 
 static bool bloom_part(struct run *run, const struct gf_bloom *bloom)
@@ -418,7 +433,8 @@ static bool part_run(struct run *run, const struct gf_object *object)
 
     switch ((uint8_t)gf_object_type(object)) {
     case GF_TYPE_STRING:
-        return bytes_part(run, gf_string_bytes(object, text));
+        return gf_object_is_long_stub(object) ? long_stub_part(run, object)
+                                              : bytes_part(run, gf_string_bytes(object, text));
     case GF_TYPE_JSON:
         return bytes_part(run, gf_object_bytes(object));
     case GF_TYPE_BLOOM:

@@ -10,13 +10,15 @@
 
 struct gf_keyspace_context;
 struct gf_object;
+struct gf_stub_store;
 struct gf_type;
 
 #define GF_DIGEST_COST_MAX 256u /* of a part, in the elements of core/pace.h */
 
 struct gf_digest {
     const struct gf_keyspace_context *context;
-    uint64_t now_ms; /* fields that have expired by then are left out */
+    uint64_t now_ms;                   /* fields that have expired by then are left out */
+    const struct gf_stub_store *stubs; /* for a part of a long stub's string; it may pause */
 };
 
 /* Any numbers are harmless, for any value. */

@@ -36,7 +36,7 @@
 #define MEAN_KEYS 256u    /* evicted keys in the moving mean of idle times */
 #define SAMPLE_TRIES 8u   /* random buckets looked at for each that is used, when many are empty */
 #define SAMPLE_DRAWS 128u /* for one such bucket, in a table that is mostly holes */
-#define VALUE_BUCKETS 4u  /* drawn together in a search for values, since most keys are stubs */
+#define VALUE_BUCKETS (GF_DRAWN_MAX / GF_BUCKET_SLOTS) /* drawn together: most keys are stubs */
 
 static uint32_t lru_ticks(uint64_t now_ms)
 {
@@ -275,6 +275,15 @@ uint64_t gf_object_unused_ms(const struct gf_keyspace_context *context,
                         : gf_object_idle_ms(object, now_ms);
 }
 
+uint64_t gf_object_coldness_ms(const struct gf_keyspace_context *context,
+                               const struct gf_object *object, uint64_t now_ms)
+{
+    uint32_t uses = gf_merit_is_counted(context) ? gf_merit_of(object, now_ms).uses : 0;
+
+    return (gf_object_unused_ms(context, object, now_ms) + (1u << GF_ACCESS_TICK_SHIFT) / 2) /
+           gf_merit_weight(uses);
+}
+
 uint64_t gf_object_use(const struct gf_keyspace_context *context, const struct gf_object *object,
                        uint64_t now_ms)
 {
@@ -305,7 +314,7 @@ static bool policy_is_volatile(enum gf_eviction_policy policy)
            policy == GF_VOLATILE_TTL || policy == GF_VOLATILE_LRM || policy == GF_VOLATILE_HITS;
 }
 
-static bool may_evict(enum gf_eviction_policy policy, const struct gf_object *object)
+bool gf_eviction_allows(enum gf_eviction_policy policy, const struct gf_object *object)
 {
     return (!policy_is_volatile(policy) || (object->flags & GF_OBJECT_EXPIRE)) &&
            !gf_object_is_unevictable(object);
@@ -373,8 +382,8 @@ static const struct gf_bucket *bucket_draw(const struct gf_table *table, uint64_
     return bucket;
 }
 
-static struct gf_victim victim_of(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
-                                  const struct gf_object *object, uint64_t now_ms)
+struct gf_victim gf_victim_of(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
+                              const struct gf_object *object, uint64_t now_ms)
 {
     return (struct gf_victim){.hash = gf_table_hash(&keyspace->table, object),
                               .score = object_score(keyspace, policy, object, now_ms),
@@ -397,20 +406,24 @@ uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_polic
         for (; slots && sampled < count; slots &= slots - 1) {
             struct gf_object *object = gf_bucket_object(bucket, (uint32_t)__builtin_ctz(slots));
 
-            if (may_evict(policy, object) && !gf_keyspace_keeps(keyspace, object, GF_EVENT_EVICTED))
-                ret_victims[sampled++] = victim_of(keyspace, policy, object, now_ms);
+            if (gf_eviction_allows(policy, object) &&
+                !gf_keyspace_keeps(keyspace, object, GF_EVENT_EVICTED))
+                ret_victims[sampled++] = gf_victim_of(keyspace, policy, object, now_ms);
         }
     }
     return sampled;
 }
 
-/* The objects of some random buckets, whose cache misses overlap. Returns their number. */
-static uint32_t objects_draw(const struct gf_table *table, uint64_t *seed,
-                             const struct gf_object *ret_objects[VALUE_BUCKETS * GF_BUCKET_SLOTS])
+/* Their cache misses overlap. */
+uint32_t gf_keyspace_draw(const struct gf_keyspace *keyspace, uint64_t *seed,
+                          const struct gf_object *ret_objects[GF_DRAWN_MAX])
 {
+    const struct gf_table *table = &keyspace->table;
     const struct gf_bucket *buckets[VALUE_BUCKETS];
     uint32_t count = 0;
 
+    if (gf_table_lines(table) == 0)
+        return 0;
     for (uint32_t i = 0; i < VALUE_BUCKETS; i++) {
         buckets[i] = bucket_draw(table, seed);
         gf_prefetch(buckets[i]);
@@ -424,23 +437,31 @@ static uint32_t objects_draw(const struct gf_table *table, uint64_t *seed,
     return count;
 }
 
-uint32_t gf_keyspace_sample_values(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
-                                   uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims,
-                                   uint32_t count)
+static bool is_wanted(const struct gf_evictor *evictor, const struct gf_keyspace *keyspace,
+                      const struct gf_object *object)
 {
-    uint32_t sampled = 0;
+    if (gf_object_is_stub(object))
+        return false;
+    if (evictor->victims == GF_VICTIMS_FOR_DISK)
+        return gf_stub_suits(keyspace, object);
+    return gf_eviction_allows(evictor->policy, object) &&
+           !gf_keyspace_keeps(keyspace, object, GF_EVENT_EVICTED);
+}
 
-    GF_ASSERT(!policy_is_volatile(policy));
-    if (gf_table_lines(&keyspace->table) == 0)
-        return 0;
+uint32_t gf_keyspace_sample_values(struct gf_keyspace *keyspace, const struct gf_evictor *evictor,
+                                   uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims)
+{
+    uint32_t count = evictor->samples, sampled = 0;
+
     for (uint32_t drawn = 0; drawn < count * SAMPLE_TRIES && sampled < count;
          drawn += VALUE_BUCKETS) {
-        const struct gf_object *objects[VALUE_BUCKETS * GF_BUCKET_SLOTS];
-        uint32_t objects_count = objects_draw(&keyspace->table, seed, objects);
+        const struct gf_object *objects[GF_DRAWN_MAX];
+        uint32_t objects_count = gf_keyspace_draw(keyspace, seed, objects);
 
         for (uint32_t i = 0; i < objects_count && sampled < count; i++) {
-            if (!gf_object_is_stub(objects[i]) && gf_stub_suits(keyspace, objects[i]))
-                ret_victims[sampled++] = victim_of(keyspace, policy, objects[i], now_ms);
+            if (is_wanted(evictor, keyspace, objects[i]))
+                ret_victims[sampled++] =
+                    gf_victim_of(keyspace, evictor->policy, objects[i], now_ms);
         }
     }
     return sampled;
@@ -468,7 +489,7 @@ struct gf_object *gf_victim_object(const struct gf_victim *victim, enum gf_evict
     if (!gf_table_find_hash(&victim->keyspace->table, victim->hash, ret_place))
         return NULL;
     object = gf_bucket_object(ret_place->bucket, ret_place->slot);
-    if (!may_evict(policy, object))
+    if (!gf_eviction_allows(policy, object))
         return NULL;
     score = object_score(victim->keyspace, policy, object, now_ms);
     if (gf_eviction_is_hits(policy) ? gf_merit_was_used(victim, score) : score < victim->score)

@@ -22,6 +22,13 @@ void gf_evictor_init(struct gf_evictor *evictor, enum gf_eviction_policy policy,
     *evictor = (struct gf_evictor){.policy = policy, .samples = samples ? samples : 1};
 }
 
+void gf_evictor_want(struct gf_evictor *evictor, enum gf_victims victims)
+{
+    if (evictor->victims != victims)
+        evictor->pool_count = 0;
+    evictor->victims = victims;
+}
+
 uint64_t gf_evictor_count(const struct gf_evictor *evictor, const struct gf_keyspace *keyspace)
 {
     switch (evictor->policy) {
@@ -118,6 +125,14 @@ static void pool_add(struct gf_evictor *evictor, const struct gf_victim *victim,
     pool[at] = (struct gf_evict_candidate){.victim = *victim, .index = index};
 }
 
+static void pool_weigh_and_add(struct gf_evictor *evictor, struct gf_victim victim, uint32_t index,
+                               uint64_t now_ms)
+{
+    if (gf_eviction_is_hits(evictor->policy))
+        gf_merit_weigh(&victim, now_ms);
+    pool_add(evictor, &victim, index);
+}
+
 static bool is_used(const struct gf_evict_source *source, uint32_t index,
                     const struct gf_victim *victim)
 {
@@ -142,17 +157,20 @@ static void pool_fill(struct gf_evictor *evictor, const struct gf_evict_source *
         keyspace = keyspace_search(evictor, source, seed, &index);
     if (!keyspace)
         return;
-    count = evictor->wants_values
-                ? gf_keyspace_sample_values(keyspace, evictor->policy, seed, now_ms, victims,
-                                            evictor->samples)
-                : gf_keyspace_sample(keyspace, evictor->policy, seed, now_ms, victims, wanted);
+    count = evictor->victims == GF_VICTIMS_ALL
+                ? gf_keyspace_sample(keyspace, evictor->policy, seed, now_ms, victims, wanted)
+                : gf_keyspace_sample_values(keyspace, evictor, seed, now_ms, victims);
     for (uint32_t i = 0; i < count; i++) {
-        if (is_used(source, index, &victims[i]))
-            continue;
-        if (gf_eviction_is_hits(evictor->policy))
-            gf_merit_weigh(&victims[i], now_ms);
-        pool_add(evictor, &victims[i], index);
+        if (!is_used(source, index, &victims[i]))
+            pool_weigh_and_add(evictor, victims[i], index, now_ms);
     }
+}
+
+void gf_evictor_offer(struct gf_evictor *evictor, struct gf_keyspace *keyspace, uint32_t index,
+                      const struct gf_object *object, uint64_t now_ms)
+{
+    pool_weigh_and_add(evictor, gf_victim_of(keyspace, evictor->policy, object, now_ms), index,
+                       now_ms);
 }
 
 bool gf_evictor_next(struct gf_evictor *evictor, const struct gf_evict_source *source,

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/table.h"
 
 #define GF_EVICT_POOL_SIZE 64u
 #define GF_EVICT_SAMPLES_DEFAULT 5u /* maxmemory-samples */
@@ -37,6 +38,13 @@ struct gf_evict_candidate {
     uint32_t index; /* the source's */
 };
 
+/* Which keys an evictor samples, among those that its policy allows. */
+enum gf_victims {
+    GF_VICTIMS_ALL,
+    GF_VICTIMS_IN_MEMORY, /* no stubs, which free next to no memory */
+    GF_VICTIMS_FOR_DISK,  /* those whose values may go to disk (stub.h); not for gf_evictor_run */
+};
+
 struct gf_evictor {
     enum gf_eviction_policy policy;
     uint32_t samples;   /* keys to look at for each one evicted; whole buckets are */
@@ -44,7 +52,7 @@ struct gf_evictor {
     uint32_t tries;     /* candidates tried, ever; wraps */
     uint32_t evictions; /* those of them that went, also as expired; wraps */
     uint32_t fills;     /* times that keys were sampled, ever; wraps */
-    bool wants_values;  /* only keys whose values may go to disk (stub.h); for gf_evictor_next */
+    enum gf_victims victims;
     uint32_t pool_count;
     struct gf_evict_candidate pool[GF_EVICT_POOL_SIZE]; /* by score, the best last */
 };
@@ -59,6 +67,21 @@ struct gf_evict_goal {
 
 /* gf_evictor_init - also when the policy or the number of samples has changed. */
 void gf_evictor_init(struct gf_evictor *evictor, enum gf_eviction_policy policy, uint32_t samples);
+
+/* gf_evictor_want - candidates of another kind leave the pool. */
+void gf_evictor_want(struct gf_evictor *evictor, enum gf_victims victims);
+
+/* gf_evictor_offer - a candidate that sampling might not find. No command uses it. */
+void gf_evictor_offer(struct gf_evictor *evictor, struct gf_keyspace *keyspace, uint32_t index,
+                      const struct gf_object *object, uint64_t now_ms);
+
+/* gf_eviction_allows - the policy may take this key, as far as the object itself tells. */
+bool gf_eviction_allows(enum gf_eviction_policy policy, const struct gf_object *object);
+
+/* gf_keyspace_draw - the objects of some random buckets. Returns their number. */
+#define GF_DRAWN_MAX (4 * GF_BUCKET_SLOTS)
+uint32_t gf_keyspace_draw(const struct gf_keyspace *keyspace, uint64_t *seed,
+                          const struct gf_object *ret_objects[GF_DRAWN_MAX]);
 
 /* gf_evictor_count - keys of a keyspace that may go under this policy. */
 uint64_t gf_evictor_count(const struct gf_evictor *evictor, const struct gf_keyspace *keyspace);
@@ -77,6 +100,12 @@ size_t gf_evictor_run(struct gf_evictor *evictor, const struct gf_evict_source *
  * is one. False when nothing is found. */
 bool gf_evictor_next(struct gf_evictor *evictor, const struct gf_evict_source *source,
                      uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victim);
+
+/* gf_evictor_put_back - the candidate of the last gf_evictor_next stays the best. */
+static inline void gf_evictor_put_back(struct gf_evictor *evictor)
+{
+    evictor->pool_count++;
+}
 
 /* gf_victim_object - NULL if the key has gone, or was used since it was sampled. */
 struct gf_object *gf_victim_object(const struct gf_victim *victim, enum gf_eviction_policy policy,

@@ -135,6 +135,8 @@ bool gf_keyspace_value_is_gone(const struct gf_keyspace *keyspace, const struct 
 {
     const struct gf_type *type = keyspace->context->types[gf_object_type(object)];
 
+    if (gf_object_is_stub(object))
+        return gf_stub_deadlines(object).last_ms <= now_ms;
     return type->gone && type->gone(object, now_ms);
 }
 
@@ -144,7 +146,7 @@ struct gf_share *gf_keyspace_share(const struct gf_keyspace *keyspace, struct gf
     GF_ASSERT(object->type == GF_TYPE_STRING);
     GF_ASSERT(object->flags & GF_OBJECT_BLOCK);
     if (!keyspace->heap->shares_strings || gf_reserve_is_capped() ||
-        gf_object_block(object).size - 1 >= SHARED_SIZE_MAX)
+        gf_object_block(object).size - 1 >= (keyspace->heap->stubs ? UINT32_MAX : SHARED_SIZE_MAX))
         return NULL;
     return gf_object_share(object);
 }
@@ -203,6 +205,7 @@ void gf_keyspace_object_free(struct gf_keyspace *keyspace, struct gf_object *obj
             keyspace->heap->stubs->release(keyspace->heap->stubs, gf_stub_place(object));
             atomic_fetch_sub_explicit(&keyspace->heap->stubs->keys_size, gf_object_key(object).size,
                                       memory_order_relaxed);
+            atomic_fetch_sub_explicit(&keyspace->heap->stubs->keys_count, 1, memory_order_relaxed);
             gf_object_forget_block(object);
         } else if (object->flags & GF_OBJECT_POINTER) {
             gf_keyspace_retire(keyspace, gf_object_type(object), gf_object_pointer(object));

@@ -119,11 +119,14 @@ void gf_object_access_init(struct gf_keyspace *keyspace, uint64_t hash, struct g
 void gf_object_access_count(struct gf_keyspace *keyspace, struct gf_object *object,
                             uint64_t now_ms);
 
-/* gf_keyspace_sample_values - gf_keyspace_sample among the keys whose values may go to disk. */
-uint32_t gf_keyspace_sample_values(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
-                                   uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims,
-                                   uint32_t count);
+struct gf_evictor;
 
+/* gf_keyspace_sample_values - gf_keyspace_sample for an evictor that wants no stubs. */
+uint32_t gf_keyspace_sample_values(struct gf_keyspace *keyspace, const struct gf_evictor *evictor,
+                                   uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims);
+
+struct gf_victim gf_victim_of(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
+                              const struct gf_object *object, uint64_t now_ms);
 #define GF_ACCESS_TICK_SHIFT 6 /* one tick of the access clock is 64 ms */
 #define GF_ACCESS_MASK ((1u << GF_OBJECT_ACCESS_BITS) - 1)
 

@@ -12,7 +12,6 @@
 #define FUTURE_TICKS (TICKS_PER_USE / 4)
 #define IDLE_MS_MAX ((uint64_t)(TICKS_PER_USE / 2) << GF_ACCESS_TICK_SHIFT)
 #define UPKEEP_ROUND_S (1u << 18) /* 3 days; a capped idle time would be the future after 6 */
-#define WEIGHT_PER_USE 4u
 #define PERIODS_PER_IDLE 8u
 #define SIZE_SAMPLES 2u
 #define MEASURED_STEPS_MAX 4096u /* measuring a longer structure takes too long ... */
@@ -85,7 +84,7 @@ static size_t size_of(const struct gf_object *object)
 static uint64_t score_of(const struct gf_object *object, size_t size, uint64_t now_ms)
 {
     struct gf_merit merit = gf_merit_of(object, now_ms);
-    uint32_t weight = merit.uses > 0 ? WEIGHT_PER_USE * merit.uses : 1;
+    uint32_t weight = gf_merit_weight(merit.uses);
     float score = ((float)ticks_of(merit.idle_ms) + 0.5F) * sqrtf((float)size) / (float)weight;
     uint32_t bits;
 

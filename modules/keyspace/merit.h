@@ -31,6 +31,11 @@ static inline bool gf_merit_is_counted(const struct gf_keyspace_context *context
     return context->lfu && context->hits;
 }
 
+static inline uint32_t gf_merit_weight(uint32_t uses)
+{
+    return uses > 0 ? 4 * uses : 1;
+}
+
 struct gf_merit gf_merit_of(const struct gf_object *object, uint64_t now_ms);
 
 /* gf_merit_store - values that are too large are taken as the largest. */

@@ -11,6 +11,7 @@
 #include "modules/keyspace/freed.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/observer.h"
+#include "modules/keyspace/stub.h"
 #include "modules/keyspace/table_directory.h"
 #include "modules/keyspace/type.h"
 
@@ -103,6 +104,16 @@ static bool keeps_parts(const struct gf_keyspace *keyspace, const struct gf_obje
            (keyspace->heap->keeps && keyspace->heap->keeps(keyspace, object, GF_EVENT_HASH));
 }
 
+/* A later round finds the value of a stub in memory. */
+static bool is_at_hand(const struct slice *slice, const struct gf_object *object)
+{
+    if (!gf_object_is_stub(object))
+        return true;
+    if (gf_stub_deadlines(object).first_ms <= slice->now_ms)
+        slice->keyspace->heap->stubs->warm(slice->keyspace->heap->stubs, slice->keyspace, object);
+    return false;
+}
+
 /* Objects may move, and removing one may free the bucket: collect first. */
 static void bucket_purge(struct slice *slice, struct gf_bucket *bucket)
 {
@@ -114,7 +125,7 @@ static void bucket_purge(struct slice *slice, struct gf_bucket *bucket)
         struct gf_object *object = gf_bucket_object(bucket, (uint32_t)__builtin_ctz(used));
 
         if (gf_object_goes(object) && !gf_object_is_over(object, slice->now_ms) &&
-            !keeps_parts(keyspace, object))
+            is_at_hand(slice, object) && !keeps_parts(keyspace, object))
             entries[count++] = (struct gf_table_entry){
                 .hash = gf_table_hash(&keyspace->table, object), .object = object};
     }
@@ -166,6 +177,7 @@ enum gf_catch_up gf_keyspace_catch_up(struct gf_keyspace *keyspace, uint64_t has
         return GF_CATCH_UP_EXPIRED;
     }
     if (object && gf_object_goes(object) &&
+        (object = gf_stub_load_due(keyspace, hash, object, now_ms)) &&
         value_purge(&slice, &(struct gf_table_entry){.hash = hash, .object = object}))
         return GF_CATCH_UP_MORE;
     return GF_CATCH_UP_DONE;

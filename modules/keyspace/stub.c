@@ -34,38 +34,66 @@ static void object_replace(struct gf_keyspace *keyspace, uint64_t hash, struct g
     gf_keyspace_object_free(keyspace, old);
 }
 
-struct gf_object *gf_stub_find(const struct gf_keyspace *keyspace, uint64_t hash)
+struct gf_object *gf_keyspace_find_hash(const struct gf_keyspace *keyspace, uint64_t hash)
 {
     struct gf_table_place slot;
-    struct gf_object *object;
 
-    if (!gf_table_find_hash(&keyspace->table, hash, &slot))
-        return NULL;
-    object = gf_bucket_object(slot.bucket, slot.slot);
-    return gf_object_is_stub(object) ? object : NULL;
+    return gf_table_find_hash(&keyspace->table, hash, &slot)
+               ? gf_bucket_object(slot.bucket, slot.slot)
+               : NULL;
+}
+
+struct gf_object *gf_stub_find(const struct gf_keyspace *keyspace, uint64_t hash)
+{
+    struct gf_object *object = gf_keyspace_find_hash(keyspace, hash);
+
+    return object && gf_object_is_stub(object) ? object : NULL;
 }
 
 /* ---- going out ------------------------------------------------------------------------------- */
+
+/* The deadlines must fit behind the key. */
+static bool parts_may_go(const struct gf_object *object)
+{
+    return gf_object_type(object) == GF_TYPE_HASH &&
+           gf_object_key(object).size < GF_SLAB_SIZE_MAX / 2;
+}
 
 bool gf_stub_suits(const struct gf_keyspace *keyspace, const struct gf_object *object)
 {
     const struct gf_stub_store *store = keyspace->heap->stubs;
     size_t size;
 
-    if (gf_object_is_stub(object) || gf_object_goes(object) || gf_object_is_unevictable(object) ||
+    if (gf_object_is_stub(object) || gf_object_is_unevictable(object) ||
+        (gf_object_goes(object) && !parts_may_go(object)) ||
         (keyspace->tap && gf_tap_of(keyspace, object)))
         return false;
     if (gf_object_is_structure(object))
         return true;
     size = gf_object_bytes(object).size;
-    return size >= store->size_min && size <= store->size_max;
+    if (size > store->size_max)
+        return size <= store->long_size_max && gf_object_type(object) == GF_TYPE_STRING &&
+               (object->flags & GF_OBJECT_BLOCK);
+    return size >= store->size_min;
+}
+
+bool gf_stub_may_go(const struct gf_keyspace *keyspace, const struct gf_object *object, size_t size)
+{
+    const struct gf_stub_store *store = keyspace->heap->stubs;
+
+    return gf_stub_suits(keyspace, object) &&
+           (!gf_object_is_structure(object) || size <= store->size_max ||
+            gf_stub_pager_of(store, object));
 }
 
 bool gf_stub_make(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *object,
                   uint64_t place)
 {
+    bool goes = gf_object_goes(object);
+    char room[sizeof(place) + sizeof(struct gf_deadlines)] = {0};
     const struct gf_object_draft draft = {.key = gf_object_key(object),
-                                          .pointer = object, /* makes room for the place */
+                                          .bytes = {room, goes ? sizeof(room) : 0},
+                                          .pointer = goes ? NULL : room,
                                           .expire_ms = gf_object_expire_ms(object),
                                           .type = gf_object_type(object),
                                           .encoding = gf_object_encoding(object)};
@@ -75,10 +103,16 @@ bool gf_stub_make(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object 
     if (!stub)
         return false;
     memcpy(gf_object_value(stub), &place, sizeof(place));
-    stub->flags |= GF_OBJECT_BLOCK;
+    if (goes) {
+        struct gf_deadlines deadlines = keyspace->heap->stubs->deadlines_of(object);
+
+        memcpy(gf_object_value(stub) + sizeof(place), &deadlines, sizeof(deadlines));
+    }
+    stub->flags |= GF_OBJECT_BLOCK | GF_OBJECT_POINTER;
     stub->access = object->access;
     atomic_fetch_add_explicit(&keyspace->heap->stubs->keys_size, draft.key.size,
                               memory_order_relaxed);
+    atomic_fetch_add_explicit(&keyspace->heap->stubs->keys_count, 1, memory_order_relaxed);
     object_replace(keyspace, hash, object, stub);
     return true;
 }
@@ -118,7 +152,7 @@ static struct gf_object *object_make(struct gf_keyspace *keyspace, const struct 
     }
     if (!object)
         gf_reserve_give_up(draft.key.size + draft.bytes.size);
-    GF_ASSERT(!gf_object_goes(object));
+    GF_ASSERT(gf_object_goes(object) == gf_object_goes(stub));
     if (!(object->flags & GF_OBJECT_BLOCK))
         gf_free(GF_MEMORY_DATA, draft.block); /* short: it was copied */
     if (stub->type == GF_TYPE_HASH && (stub->encoding & GF_HASH_OBSERVED))
@@ -146,12 +180,30 @@ gf_stub_load(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *stub
     if (store->load(store, keyspace, stub, idle_ms, &value)) {
         struct gf_object *object = gf_stub_fill(keyspace, hash, stub, &value);
 
-        store->loaded(store);
+        store->loaded(store, keyspace, object);
         return object;
     }
     gf_keyspace_going(keyspace, stub, GF_EVENT_EVICTED);
     gf_keyspace_remove(keyspace, hash, stub);
     return NULL;
+}
+
+struct gf_object *gf_stub_load_due(struct gf_keyspace *keyspace, uint64_t hash,
+                                   struct gf_object *object, uint64_t now_ms)
+{
+    if (!gf_object_is_stub(object))
+        return object;
+    return gf_stub_deadlines(object).first_ms <= now_ms
+               ? gf_stub_load(keyspace, hash, object, GF_STUB_NOT_USED)
+               : NULL;
+}
+
+struct gf_object *gf_stub_load_long(struct gf_keyspace *keyspace, const struct gf_object *object)
+{
+    if (!object || !gf_object_is_long_stub(object))
+        return (struct gf_object *)object;
+    return gf_stub_load(keyspace, gf_table_hash(&keyspace->table, object),
+                        (struct gf_object *)object, GF_STUB_NOT_USED);
 }
 
 /* ---- staying on disk ------------------------------------------------------------------------- */

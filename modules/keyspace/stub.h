@@ -8,9 +8,17 @@
  * gf_keyspace_scan_while and gf_keyspace_guess show stubs. A stub may be removed, overwritten, or
  * given another expiry.
  *
+ * A *long* stub has a string that is too large for one record. Its place points to a list of
+ * extents, which begins with the string's size.
+ *
+ * The stub of a value whose parts expire (gf_object_goes) has their first and last deadline behind
+ * its place. The value comes back when the first is due.
+ *
  * Going out and coming in are no changes, so no observer hears of them. Both move the object.
  */
 #pragma once
+
+#include <stdatomic.h>
 
 #include "core/buf.h"
 #include "modules/keyspace/keyspace.h"
@@ -21,6 +29,13 @@
 #define GF_STUB_NO_GUEST (UINT64_MAX - 1)
 
 struct gf_exec;
+struct gf_pager;
+
+/* Unix times in ms; UINT64_MAX: never. */
+struct gf_deadlines {
+    uint64_t first_ms; /* a part expires */
+    uint64_t last_ms;  /* all have */
+};
 
 /* Keys that a command has found on its way, in its database. */
 struct gf_found_keys {
@@ -40,7 +55,10 @@ struct gf_stub_store {
     bool (*load)(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
                  const struct gf_object *stub, uint64_t idle_ms, struct gf_value *ret_value);
     /* The value of that `load` has replaced its stub. */
-    void (*loaded)(struct gf_stub_store *store);
+    void (*loaded)(struct gf_stub_store *store, struct gf_keyspace *keyspace,
+                   struct gf_object *object);
+    /* Copies a part of a long stub's string. It may pause, as gf_extent_store.read does. */
+    bool (*copy_part)(const struct gf_object *stub, size_t offset, size_t size, char *to);
     /* Appends what gf_payload_write wrote. */
     bool (*save)(struct gf_stub_store *store, const struct gf_object *stub, struct gf_chain *out);
     /* Pauses the command, if it can pause, until these values are in memory. false: they cannot
@@ -50,12 +68,28 @@ struct gf_stub_store {
      * so until gf_stub_open need not block. May be NULL. */
     void (*walk)(struct gf_exec *x, struct gf_keyspace *keyspace,
                  void (*visit)(void *context, struct gf_object *object), void *context);
+    /* Brings the value into memory soon, in the background. */
+    void (*warm)(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
+                 const struct gf_object *stub);
+    /* Of a hash in memory. */
+    struct gf_deadlines (*deadlines_of)(const struct gf_object *hash);
     /* No stub points to the place any more. */
     void (*release)(struct gf_stub_store *store, uint64_t place);
-    size_t size_min, size_max;  /* of values that go out */
-    _Atomic uint64_t live_size; /* of all places that stubs point to */
-    _Atomic uint64_t keys_size; /* bytes of the names of those stubs */
+    size_t size_min, size_max;                  /* of values that go out in one record */
+    size_t long_size_max;                       /* of strings that go out in extents */
+    const struct gf_pager *pagers[GF_TYPE_IDS]; /* NULL where a type has none */
+    _Atomic uint64_t live_size;                 /* of all places that stubs point to */
+    _Atomic uint64_t keys_size;                 /* bytes of the names of those stubs */
+    _Atomic uint64_t keys_count;
+    bool is_full; /* values wait for room in it; for the heap's own core */
 };
+
+/* gf_stubs_size - bytes of memory that the stubs take, with their share of the tables; about. */
+static inline uint64_t gf_stubs_size(const struct gf_stub_store *store)
+{
+    return atomic_load_explicit(&store->keys_size, memory_order_relaxed) +
+           atomic_load_explicit(&store->keys_count, memory_order_relaxed) * 26;
+}
 
 static inline bool gf_object_is_stub(const struct gf_object *object)
 {
@@ -79,10 +113,45 @@ static inline uint32_t gf_stub_place_size(uint64_t place)
     return (uint32_t)place & ((1u << GF_STUB_SIZE_BITS) - 1);
 }
 
-/* gf_object_cold_size - bytes on disk; 0 unless it is a stub. */
+/* gf_stub_deadlines - only with gf_object_goes. */
+static inline struct gf_deadlines gf_stub_deadlines(const struct gf_object *stub)
+{
+    struct gf_deadlines deadlines;
+
+    __builtin_memcpy(&deadlines, gf_object_value(stub) + sizeof(uint64_t), sizeof(deadlines));
+    return deadlines;
+}
+
+#define GF_LONG_PLACE_ALIGNMENT 64u
+
+static inline bool gf_place_is_long(uint64_t place)
+{
+    return gf_stub_place_size(place) == 0;
+}
+
+static inline uint32_t *gf_long_place_of(uint64_t place)
+{
+    return (uint32_t *)(uintptr_t)((place >> GF_STUB_SIZE_BITS) * GF_LONG_PLACE_ALIGNMENT);
+}
+
+static inline bool gf_object_is_long_stub(const struct gf_object *object)
+{
+    return gf_object_is_stub(object) && gf_place_is_long(gf_stub_place(object));
+}
+
+/* gf_object_cold_size - bytes on disk; 0 unless it is a stub. Of a long one: of its string. */
 static inline uint32_t gf_object_cold_size(const struct gf_object *object)
 {
-    return gf_object_is_stub(object) ? gf_stub_place_size(gf_stub_place(object)) : 0;
+    if (!gf_object_is_stub(object))
+        return 0;
+    return gf_stub_place_size(gf_stub_place(object)) ?: *gf_long_place_of(gf_stub_place(object));
+}
+
+/* gf_stub_pager_of - NULL unless it is a structure whose inner blocks may go to disk. */
+static inline const struct gf_pager *gf_stub_pager_of(const struct gf_stub_store *store,
+                                                      const struct gf_object *object)
+{
+    return gf_object_is_structure(object) ? store->pagers[gf_object_type(object)] : NULL;
 }
 
 /* ---- for callers that need no value: like their namesakes, but they may return a stub ---- */
@@ -112,11 +181,18 @@ bool gf_stub_save(const struct gf_keyspace *keyspace, const struct gf_object *ob
 
 /* ---- for the keyspace and the store ---- */
 
+/* gf_keyspace_find_hash - any object with this hash, even if it has expired; or NULL. */
+struct gf_object *gf_keyspace_find_hash(const struct gf_keyspace *keyspace, uint64_t hash);
+
 /* gf_stub_find - the stub with this hash, even if it has expired; or NULL. */
 struct gf_object *gf_stub_find(const struct gf_keyspace *keyspace, uint64_t hash);
 
 /* gf_stub_suits - the value may go out, as far as the object itself tells. */
 bool gf_stub_suits(const struct gf_keyspace *keyspace, const struct gf_object *object);
+
+/* gf_stub_may_go - the same, for a key that takes `size` bytes: whole, or its inner blocks. */
+bool gf_stub_may_go(const struct gf_keyspace *keyspace, const struct gf_object *object,
+                    size_t size);
 
 /* gf_stub_make - frees the value, which the store now has at `place`. false: no memory. */
 bool gf_stub_make(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *object,
@@ -132,3 +208,12 @@ struct gf_object *gf_stub_fill(struct gf_keyspace *keyspace, uint64_t hash, stru
 /* gf_stub_load - reads the value and fills the stub. NULL: it is lost, and the key is evicted. */
 struct gf_object *gf_stub_load(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *stub,
                                uint64_t idle_ms);
+
+/* gf_stub_load_due - an object with gf_object_goes, in memory if a part of it has expired by then.
+ * NULL: none has, or the value is lost. */
+struct gf_object *gf_stub_load_due(struct gf_keyspace *keyspace, uint64_t hash,
+                                   struct gf_object *object, uint64_t now_ms);
+
+/* gf_stub_load_long - for who saves a large value in pieces, and has fetched it: the object itself,
+ * or gf_stub_load for a long stub. It may be NULL. */
+struct gf_object *gf_stub_load_long(struct gf_keyspace *keyspace, const struct gf_object *object);

@@ -44,3 +44,7 @@ void gf_object_set_use(const struct gf_keyspace_context *context, struct gf_obje
 /* gf_object_unused_ms - as gf_object_idle_ms, but also under the policies that count. */
 uint64_t gf_object_unused_ms(const struct gf_keyspace_context *context,
                              const struct gf_object *object, uint64_t now_ms);
+
+/* gf_object_coldness_ms - the same, but less for a key that the hits policies know to be used. */
+uint64_t gf_object_coldness_ms(const struct gf_keyspace_context *context,
+                               const struct gf_object *object, uint64_t now_ms);

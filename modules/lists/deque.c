@@ -95,10 +95,11 @@ static void ring_shrink(struct gf_deque *deque)
     deque->head = 0;
 }
 
-void gf_deque_add_block(struct gf_deque *deque, uint32_t number, struct gf_run *run)
+/* ring_insert - a block becomes number `number`. */
+static void ring_insert(struct gf_deque *deque, uint32_t number, struct gf_deque_block block)
 {
     GF_ASSERT(number <= deque->used);
-    GF_ASSERT(run->count > 0);
+    GF_ASSERT(block.count > 0);
     if (deque->blocks == NULL || deque->used > deque->mask)
         ring_grow(deque);
     deque->used++;
@@ -110,8 +111,13 @@ void gf_deque_add_block(struct gf_deque *deque, uint32_t number, struct gf_run *
         for (uint32_t i = deque->used - 1; i > number; i--)
             *gf_deque_block(deque, i) = *gf_deque_block(deque, i - 1);
     }
-    *gf_deque_block(deque, number) = (struct gf_deque_block){.run = run, .count = run->count};
-    deque->count += run->count;
+    *gf_deque_block(deque, number) = block;
+    deque->count += block.count;
+}
+
+void gf_deque_add_block(struct gf_deque *deque, uint32_t number, struct gf_run *run)
+{
+    ring_insert(deque, number, (struct gf_deque_block){.run = run, .count = run->count});
     deque->weight += run->weight;
 }
 
@@ -130,15 +136,35 @@ static void ring_forget(struct gf_deque *deque, uint32_t number)
     ring_shrink(deque);
 }
 
+/* block_free - it counts no more, but is still in the ring. */
+static void block_free(struct gf_deque *deque, const struct gf_deque_block *block)
+{
+    deque->count -= block->count;
+    if (gf_block_is_on_disk(block->run)) {
+        deque->weight -= gf_disk_block_of(block->run)->number;
+        deque->disk_weight -= gf_disk_block_of(block->run)->number;
+        deque->disk_size -= gf_disk_block_of(block->run)->size;
+        gf_disk_extent_release(gf_disk_extent_of(block->run));
+    } else {
+        deque->weight -= block->run->weight;
+        gf_deque_run_destroy(block->run);
+    }
+}
+
+static void ends_own(struct gf_deque *deque)
+{
+    if (GF_LIKELY(deque->disk_size == 0))
+        return;
+    (void)gf_deque_own(deque, 0);
+    (void)gf_deque_own(deque, deque->used - 1);
+}
+
 void gf_deque_remove_block(struct gf_deque *deque, uint32_t number)
 {
-    struct gf_deque_block *block = gf_deque_block(deque, number);
-
     GF_ASSERT(number < deque->used);
-    deque->count -= block->count;
-    deque->weight -= block->run->weight;
-    gf_deque_run_destroy(block->run);
+    block_free(deque, gf_deque_block(deque, number));
     ring_forget(deque, number);
+    ends_own(deque);
 }
 
 void gf_deque_change_block(struct gf_deque *deque, uint32_t number, struct gf_run *run,
@@ -164,13 +190,8 @@ struct gf_deque *gf_deque_create(void)
 
 bool gf_deque_free_slice(struct gf_deque *deque, uint64_t budget)
 {
-    for (; deque->used > 0 && budget > 0; budget--) {
-        struct gf_deque_block *block = gf_deque_block(deque, deque->used - 1);
-
-        deque->count -= block->count;
-        gf_deque_run_destroy(block->run);
-        deque->used--;
-    }
+    for (; deque->used > 0 && budget > 0; budget--)
+        block_free(deque, gf_deque_block(deque, --deque->used));
     if (deque->used > 0)
         return false;
     gf_free(GF_MEMORY_DATA, deque->blocks);
@@ -192,6 +213,10 @@ bool gf_deque_defrag(struct gf_deque *deque, struct gf_defrag_walk *walk)
         if (walk->cursor[0] == 0)
             deque->blocks = gf_defrag_block(walk, deque->blocks);
         block = gf_deque_block(deque, (uint32_t)walk->cursor[0]);
+        if (gf_block_is_on_disk(block->run)) {
+            walk->budget--;
+            continue;
+        }
         GF_ASSERT(block->run->data == (char *)(block->run + 1));
         block->run = gf_defrag_block(walk, block->run);
         block->run->data = (char *)(block->run + 1);
@@ -199,25 +224,37 @@ bool gf_deque_defrag(struct gf_deque *deque, struct gf_defrag_walk *walk)
     return walk->cursor[0] >= deque->used;
 }
 
+/* block_copy - behind the others. A block on disk is shared. false: no memory. */
+static bool block_copy(struct gf_deque *copy, struct gf_deque_block block)
+{
+    if (gf_block_is_on_disk(block.run))
+        gf_disk_extent_acquire(gf_disk_extent_of(block.run));
+    else
+        block.run = gf_deque_run_remake(block.run, &block.run->shape, (uint32_t[2]){0, block.count},
+                                        (struct gf_deque_room){0});
+    if (block.run != NULL)
+        ring_insert(copy, copy->used, block);
+    return block.run != NULL;
+}
+
 struct gf_deque *gf_deque_copy(const struct gf_deque *deque, struct gf_pace *pace)
 {
     struct gf_deque *copy = gf_deque_create();
 
     for (uint32_t i = 0; i < deque->used; i++) {
-        const struct gf_run *run = gf_deque_run(deque, i);
-        struct gf_run *same = gf_deque_run_remake(run, &run->shape, (uint32_t[2]){0, run->count},
-                                                  (struct gf_deque_room){0});
-
-        if (same == NULL) {
+        if (!block_copy(copy, *gf_deque_block(deque, i))) {
             gf_deque_destroy(copy);
             return NULL;
         }
-        gf_deque_add_block(copy, i, same);
         gf_pace_step(pace, 16);
     }
+    copy->weight = deque->weight;
+    copy->disk_size = deque->disk_size;
+    copy->disk_weight = deque->disk_weight;
     return copy;
 }
 
+/* A block on disk counts as it would in memory. */
 size_t gf_deque_memory(const struct gf_deque *deque, uint64_t samples, struct gf_pace *pace)
 {
     size_t size = gf_alloc_size(deque) + gf_alloc_size(deque->blocks);
@@ -226,13 +263,16 @@ size_t gf_deque_memory(const struct gf_deque *deque, uint64_t samples, struct gf
     uint32_t looked_at = 0;
 
     for (; looked_at < deque->used && (samples == 0 || seen < samples); looked_at++) {
-        runs += gf_alloc_size(gf_deque_run(deque, looked_at));
-        seen += gf_deque_block(deque, looked_at)->count;
+        const struct gf_deque_block *block = gf_deque_block(deque, looked_at);
+
+        runs += gf_block_is_on_disk(block->run) ? gf_disk_block_of(block->run)->size
+                                                : gf_alloc_size(block->run);
+        seen += block->count;
         gf_pace_step(pace, 1);
     }
     if (looked_at > 0)
-        size += (size_t)((double)runs / looked_at * deque->used);
-    return size;
+        runs = (size_t)((double)runs / looked_at * deque->used);
+    return size + (runs > deque->disk_size ? runs : deque->disk_size);
 }
 
 /* Both ends. */
@@ -266,7 +306,7 @@ static struct gf_deque_room room_for(const struct gf_run *run, uint32_t size, ui
 bool gf_deque_make_room(struct gf_deque *deque, uint32_t number, const struct gf_item *item,
                         bool front, bool *ret_full)
 {
-    struct gf_run *run = gf_deque_run(deque, number);
+    struct gf_run *run = gf_deque_own(deque, number);
     struct gf_run_shape shape = gf_run_takes(run, item) ? run->shape : gf_run_shape_with(run, item);
     bool same = shape_equal(&shape, &run->shape);
     uint32_t entries = same ? run->end - run->begin : gf_run_recode_size(run, &shape);
@@ -296,9 +336,9 @@ static void block_trim(struct gf_deque *deque, bool front)
     struct gf_run *less;
     uint32_t size;
 
-    if (deque->used <= 2 * ROOMY_AT_ENDS)
+    if (deque->used <= 2 * ROOMY_AT_ENDS || gf_deque_is_on_disk(deque, number))
         return;
-    run = gf_deque_run(deque, number);
+    run = gf_deque_block(deque, number)->run;
     size = run->shape.prefix_size + run->end - run->begin;
     if (size > GF_DEQUE_DATA_SIZE || size > run->capacity / 8 * 7)
         return;
@@ -385,7 +425,7 @@ void gf_deque_peek(struct gf_deque *deque, bool front, struct gf_element *ret_el
     const struct gf_run *run;
 
     GF_ASSERT(deque->count > 0);
-    run = gf_deque_run(deque, block_end(deque, front));
+    run = gf_deque_block(deque, block_end(deque, front))->run;
     (void)gf_run_get(run, front ? run->begin : gf_run_last(run), ret_element);
 }
 
@@ -409,20 +449,24 @@ void gf_deque_drop(struct gf_deque *deque, uint64_t count, bool front, struct gf
     GF_ASSERT(count <= deque->count);
     while (count > 0) {
         uint32_t number = block_end(deque, front);
-        struct gf_run *run = gf_deque_run(deque, number);
-        uint32_t weight = run->weight;
+        struct gf_run *run;
+        uint32_t weight;
 
-        if (count >= run->count) {
-            count -= run->count;
-            gf_deque_remove_block(deque, number);
+        if (count >= gf_deque_block(deque, number)->count) {
+            count -= gf_deque_block(deque, number)->count;
+            block_free(deque, gf_deque_block(deque, number));
+            ring_forget(deque, number);
             if (deque->used > 0)
                 gf_pace_step(pace, 4);
             continue;
         }
+        run = gf_deque_own(deque, number);
+        weight = run->weight;
         gf_run_drop(run, (uint32_t)count, front);
         gf_deque_change_block(deque, number, run, weight);
         count = 0;
     }
+    ends_own(deque);
 }
 
 /* Reading. */
@@ -454,11 +498,10 @@ bool gf_deque_read(struct gf_deque_cursor *cursor, struct gf_element *ret_elemen
     if (cursor->block == cursor->deque->used)
         return false;
     run = gf_deque_run(cursor->deque, cursor->block);
-    cursor->offset = gf_run_get(run, cursor->offset, ret_element);
+    cursor->offset = gf_run_get(run, cursor->index == 0 ? run->begin : cursor->offset, ret_element);
     if (++cursor->index == run->count) {
         cursor->index = 0;
-        if (++cursor->block < cursor->deque->used)
-            cursor->offset = gf_deque_run(cursor->deque, cursor->block)->begin;
+        cursor->block++;
     }
     return true;
 }
@@ -470,6 +513,8 @@ void gf_deque_check(const struct gf_deque *deque)
 
     GF_ASSERT(deque->used == 0 || deque->used <= deque->mask + 1);
     GF_ASSERT(((deque->mask + 1) & deque->mask) == 0);
+    GF_ASSERT(deque->used == 0 ||
+              !(gf_deque_is_on_disk(deque, 0) || gf_deque_is_on_disk(deque, deque->used - 1)));
     for (uint32_t i = 0; i < deque->used; i++) {
         const struct gf_run *run = gf_deque_run(deque, i);
 

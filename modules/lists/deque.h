@@ -11,6 +11,8 @@
  * The blocks at both ends, and their neighbours, have room to grow. A block further inside
  * gives its spare room back.
  *
+ * Any block but the two at the ends may be on disk (deque_paging.c).
+ *
  * What elements there are and in which order is a function of history; where blocks begin is
  * nobody's business but the memory's.
  */
@@ -20,6 +22,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "modules/keyspace/paging.h"
 #include "modules/lists/run.h"
 
 struct gf_defrag_walk;
@@ -27,7 +30,7 @@ struct gf_pace;
 struct gf_tap;
 
 struct gf_deque_block {
-    struct gf_run *run; /* owned; its data is behind it */
+    struct gf_run *run; /* owned; its data is behind it. Or on disk (keyspace/paging.h) */
     uint32_t count;     /* the run's, so that counting does not touch it */
 };
 
@@ -41,7 +44,10 @@ struct gf_deque {
     uint32_t mask;                 /* capacity of the ring - 1 */
     uint32_t head;                 /* the ring's place of block 0 */
     uint32_t used;                 /* blocks */
+    uint32_t next_out;             /* the ring's place at which paging goes on */
     uint64_t count;                /* elements */
+    uint64_t disk_size;            /* bytes of the blocks on disk */
+    uint64_t disk_weight;          /* ... and their part of `weight` */
     uint64_t weight;               /* bytes they would have in a listpack: gf_run.weight */
     struct gf_tap *tap;            /* of the list (lists_pieces.h); or NULL */
     bool mark;                     /* whoever has the deque may use it */
@@ -91,10 +97,16 @@ bool gf_deque_insert(struct gf_deque *deque, uint64_t index, const struct gf_ite
  * has changed then. */
 bool gf_deque_replace(struct gf_deque *deque, uint64_t index, const struct gf_item *item);
 
-/* gf_deque_run - the run of a block, by its number. */
-static inline struct gf_run *gf_deque_run(const struct gf_deque *deque, uint32_t block)
+/* gf_deque_run_from_disk - the slow half of gf_deque_run. */
+const struct gf_run *gf_deque_run_from_disk(const struct gf_deque *deque, uint32_t block);
+
+/* gf_deque_run - the run of a block, by its number. It may pause for the disk, and is then valid as
+ * gf_extent_store.read says. */
+static inline const struct gf_run *gf_deque_run(const struct gf_deque *deque, uint32_t block)
 {
-    return deque->blocks[(deque->head + block) & deque->mask].run;
+    const struct gf_run *run = deque->blocks[(deque->head + block) & deque->mask].run;
+
+    return gf_block_is_on_disk(run) ? gf_deque_run_from_disk(deque, block) : run;
 }
 
 /* gf_deque_remove_marked - remove elements of one block: those whose bit is set. A block of which

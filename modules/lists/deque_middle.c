@@ -2,6 +2,7 @@
 #include "core/assert.h"
 #include "modules/exec.h"
 #include "modules/lists/deque.h"
+#include "modules/lists/deque_paging.h"
 #include "modules/lists/deque_parts.h"
 
 #define BLOCK_STEPS 32u /* of gf_pace_step, when two blocks become one */
@@ -17,7 +18,7 @@ static struct gf_run *block_part(const struct gf_run *run, uint32_t first, uint3
 /* block_split - two blocks out of one, the second beginning with its element `index`. */
 static bool block_split(struct gf_deque *deque, uint32_t number, uint32_t index)
 {
-    struct gf_run *run = gf_deque_run(deque, number);
+    struct gf_run *run = gf_deque_own(deque, number);
     struct gf_run *first = block_part(run, 0, index);
     struct gf_run *second = block_part(run, index, run->count - index);
 
@@ -68,7 +69,7 @@ static bool insert_split(struct gf_deque *deque, const struct gf_deque_cursor *a
 static bool block_accept(struct gf_deque *deque, uint32_t number, const struct gf_item *item,
                          bool *ret_full)
 {
-    struct gf_run *run = gf_deque_run(deque, number);
+    struct gf_run *run = gf_deque_own(deque, number);
 
     if (gf_run_takes(run, item) && run->capacity - run->end >= gf_run_entry_size(run, item))
         return true;
@@ -79,7 +80,7 @@ static bool block_accept(struct gf_deque *deque, uint32_t number, const struct g
 static void block_insert(struct gf_deque *deque, uint32_t number, uint32_t index,
                          const struct gf_item *item)
 {
-    struct gf_run *run = gf_deque_run(deque, number);
+    struct gf_run *run = gf_deque_own(deque, number);
     uint32_t weight = run->weight;
 
     gf_run_insert(run, gf_run_seek(run, index), item);
@@ -104,7 +105,7 @@ bool gf_deque_insert(struct gf_deque *deque, uint64_t index, const struct gf_ite
  * finds no memory, stays. */
 static void block_merge(struct gf_deque *deque, uint32_t number)
 {
-    struct gf_run *run = gf_deque_run(deque, number);
+    struct gf_run *run = gf_deque_own(deque, number);
     uint32_t weight = run->weight;
     uint32_t offset = run->begin;
     uint32_t moved = 0;
@@ -131,21 +132,27 @@ static uint32_t run_size(const struct gf_run *run)
     return run->end - run->begin;
 }
 
+/* merges_with - a block in memory, that is small enough to take `size` bytes of entries. */
+static bool merges_with(const struct gf_deque *deque, uint32_t number, uint32_t size)
+{
+    return number < deque->used && !gf_deque_is_on_disk(deque, number) &&
+           size + run_size(gf_deque_run(deque, number)) < MERGE_SIZE_MAX;
+}
+
 /* block_settle - a block that has become smaller: one with a neighbour, or in less memory. */
 static void block_settle(struct gf_deque *deque, uint32_t number)
 {
-    struct gf_run *run = gf_deque_run(deque, number);
-    uint32_t size = run_size(run);
+    struct gf_run *run = gf_deque_block(deque, number)->run;
+    uint32_t size = gf_block_is_on_disk(run) ? UINT32_MAX : run_size(run);
     struct gf_run *less;
 
     if (size > GF_DEQUE_DATA_SIZE / 4)
         return;
-    if (number > 0 && size + run_size(gf_deque_run(deque, number - 1)) < MERGE_SIZE_MAX) {
+    if (merges_with(deque, number - 1, size)) {
         block_merge(deque, number);
         return;
     }
-    if (number + 1 < deque->used &&
-        size + run_size(gf_deque_run(deque, number + 1)) < MERGE_SIZE_MAX) {
+    if (merges_with(deque, number + 1, size)) {
         block_merge(deque, number + 1);
         return;
     }
@@ -159,7 +166,7 @@ static void block_settle(struct gf_deque *deque, uint32_t number)
 bool gf_deque_replace(struct gf_deque *deque, uint64_t index, const struct gf_item *item)
 {
     struct gf_deque_cursor at = gf_deque_seek(deque, index);
-    struct gf_run *run = gf_deque_run(deque, at.block);
+    struct gf_run *run = gf_deque_own(deque, at.block);
     uint32_t old_size = gf_run_next(run, at.offset) - at.offset;
     uint32_t weight = run->weight;
     uint64_t marks[GF_RUN_COUNT_MAX / 64 + 1] = {0};
@@ -184,7 +191,7 @@ bool gf_deque_replace(struct gf_deque *deque, uint64_t index, const struct gf_it
 /* A block of which a quarter is free gives that back. */
 static void block_shrink(struct gf_deque *deque, uint32_t number)
 {
-    struct gf_run *run = gf_deque_run(deque, number);
+    struct gf_run *run = gf_deque_own(deque, number);
     uint32_t size = run_size(run) + run->shape.prefix_size;
     struct gf_run *less;
 
@@ -195,9 +202,13 @@ static void block_shrink(struct gf_deque *deque, uint32_t number)
         gf_deque_change_block(deque, number, less, run->weight);
 }
 
+/* One LREM may change every block, so those that came from disk must be able to go back. */
 void gf_deque_remove_marked(struct gf_deque *deque, uint32_t block, const uint64_t *marks)
 {
-    struct gf_run *run = gf_deque_run(deque, block);
+    const struct gf_run *was = gf_deque_block(deque, block)->run;
+    void (*relieve)(const struct gf_pager *, void *) =
+        gf_block_is_on_disk(was) ? gf_disk_extent_of(was)->store->relieve : NULL;
+    struct gf_run *run = gf_deque_own(deque, block);
     uint32_t weight = run->weight;
 
     gf_run_remove_marked(run, marks);
@@ -206,6 +217,8 @@ void gf_deque_remove_marked(struct gf_deque *deque, uint32_t block, const uint64
         gf_deque_remove_block(deque, block);
     else if (block > 0 && block + 1 < deque->used)
         block_shrink(deque, block);
+    if (relieve)
+        relieve(&gf_deque_pager, deque);
 }
 
 void gf_deque_settle(struct gf_deque *deque, struct gf_pace *pace)

@@ -12,6 +12,22 @@ static inline struct gf_deque_block *gf_deque_block(const struct gf_deque *deque
     return &deque->blocks[(deque->head + number) & deque->mask];
 }
 
+static inline bool gf_deque_is_on_disk(const struct gf_deque *deque, uint32_t number)
+{
+    return gf_block_is_on_disk(gf_deque_block(deque, number)->run);
+}
+
+/* gf_deque_bring_in - a block on disk becomes one in memory. */
+void gf_deque_bring_in(struct gf_deque *deque, uint32_t number);
+
+/* gf_deque_own - the run of a block that is about to change. */
+static inline struct gf_run *gf_deque_own(struct gf_deque *deque, uint32_t number)
+{
+    if (gf_deque_is_on_disk(deque, number))
+        gf_deque_bring_in(deque, number);
+    return gf_deque_block(deque, number)->run;
+}
+
 /* gf_deque_run_create - a run without shape, of at least `size` bytes; NULL: no memory. */
 struct gf_run *gf_deque_run_create(uint32_t size);
 void gf_deque_run_destroy(struct gf_run *run);

@@ -19,6 +19,7 @@
 #include <stdint.h>
 
 #include "modules/lists/deque.h"
+#include "modules/lists/deque_paging.h"
 #include "modules/place.h"
 
 #define GF_LIST_SMALL_MAX 1000u        /* bytes of a small list */
@@ -55,6 +56,16 @@ void gf_list_open(struct gf_place place, struct gf_object *object, struct gf_lis
 static inline uint64_t gf_list_count(const struct gf_list_value *list)
 {
     return list->deque != NULL ? list->deque->count : list->run.count;
+}
+
+/* gf_list_pop_is_long - gf_exec_is_long for so many pops; also if they would wait for the disk. */
+static inline bool gf_list_pop_is_long(struct gf_exec *x, const struct gf_list_value *list,
+                                       uint64_t count, bool front)
+{
+    if (list->deque && GF_UNLIKELY(list->deque->disk_size > 0) && count <= x->at_once &&
+        gf_deque_pop_may_wait(list->deque, count, front))
+        x->at_once = 0;
+    return gf_exec_is_long(x, count);
 }
 
 /* gf_list_runs, gf_list_run - a list as a row of runs, for reading. */

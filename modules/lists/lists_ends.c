@@ -136,7 +136,7 @@ static void pop_many(struct gf_exec *x, bool front)
     }
     if (count > gf_list_count(&list))
         count = gf_list_count(&list);
-    if (gf_exec_is_long(x, count))
+    if (gf_list_pop_is_long(x, &list, count, front))
         return;
     gf_reply_array(x->reply, count);
     if (count == 0)

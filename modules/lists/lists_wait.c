@@ -90,7 +90,7 @@ static bool many_pop(struct gf_exec *x, const struct many *many)
         return false;
     if (count > gf_list_count(&list))
         count = gf_list_count(&list);
-    if (gf_exec_is_long(x, count))
+    if (gf_list_pop_is_long(x, &list, count, many->front))
         return true;
     gf_reply_array(x->reply, 2);
     gf_reply_bulk(x->reply, list.place.key);

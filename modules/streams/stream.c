@@ -9,6 +9,7 @@
 #include "modules/exec.h"
 #include "modules/streams/stream_group.h"
 #include "modules/streams/stream_idmp.h"
+#include "modules/streams/stream_paging.h"
 #include "modules/streams/stream_pieces.h"
 #include "modules/streams/stream_refs.h"
 
@@ -41,7 +42,7 @@ bool gf_stream_free_slice(struct gf_stream *stream, uint64_t budget)
     while ((slot = gf_id_tree_first(&stream->blocks)) != NULL) {
         if (budget-- == 0)
             return false;
-        gf_free(GF_MEMORY_DATA, slot->block);
+        gf_stream_slot_free(stream, slot);
         (void)gf_id_tree_remove(&stream->blocks, slot->first);
     }
     gf_free(GF_MEMORY_DATA, stream->groups);
@@ -74,48 +75,75 @@ static bool block_is_full(const struct gf_stream_block *block, uint64_t size,
     return block->used >= GF_STREAM_BLOCK_BYTES_MAX || block->total >= GF_STREAM_BLOCK_ENTRIES_MAX;
 }
 
+void gf_stream_slot_add(struct gf_stream *stream, struct gf_id first, struct gf_stream_block *block)
+{
+    struct gf_stream_slot *slot = gf_id_tree_add(&stream->blocks, first);
+
+    slot->block = block;
+    stream->size += gf_stream_slot_size(slot);
+    stream->disk_size += gf_block_is_on_disk(block) ? gf_stream_slot_size(slot) : 0;
+}
+
+/* block_make - with one entry; NULL: no memory. */
+static struct gf_stream_block *block_make(struct gf_id id, const struct gf_stream_words *words)
+{
+    struct gf_stream_block *block = gf_stream_block_create(id, words);
+    struct gf_stream_block *filled = block ? gf_stream_block_append(block, id, id, words) : NULL;
+
+    if (!filled)
+        gf_free(GF_MEMORY_DATA, block);
+    return filled;
+}
+
 /* append_new - the entry begins a block. */
 static bool append_new(struct gf_stream *stream, struct gf_id id,
                        const struct gf_stream_words *words)
 {
     struct gf_stream_slot *last = gf_id_tree_last(&stream->blocks);
-    struct gf_stream_block *block = gf_stream_block_create(id, words);
-    struct gf_stream_block *filled = block ? gf_stream_block_append(block, id, id, words) : NULL;
-    struct gf_stream_slot *slot;
+    struct gf_stream_block *block = block_make(id, words);
 
-    if (!filled) {
-        gf_free(GF_MEMORY_DATA, block);
+    if (!block)
         return false;
-    }
-    if (last)
+    if (last) {
+        gf_stream_slot_open(stream, last);
         last->block = gf_stream_block_fit(last->block);
-    slot = gf_id_tree_add(&stream->blocks, id);
-    slot->block = filled;
+        gf_stream_slot_close(stream, last);
+    }
+    gf_stream_slot_add(stream, id, block);
     return true;
+}
+
+/* append_last - to the last block, if that is not full. */
+static bool append_last(struct gf_stream *stream, struct gf_id id,
+                        const struct gf_stream_words *words, const struct gf_limits *limits)
+{
+    struct gf_stream_slot *slot = gf_id_tree_last(&stream->blocks);
+    struct gf_stream_block *block = NULL;
+    uint64_t size = 0;
+    bool is_full;
+
+    gf_stream_slot_open(stream, slot);
+    if (gf_id_compare(slot->block->last, id) >= 0)
+        gf_stream_block_strip(slot->block);
+    for (uint32_t i = 0; i < words->count; i++)
+        size += words->words[i].size;
+    is_full = block_is_full(slot->block, size, limits);
+    if (!is_full)
+        block = gf_stream_block_append(slot->block, slot->first, id, words);
+    slot->block = block ?: slot->block;
+    gf_stream_slot_close(stream, slot);
+    return is_full ? append_new(stream, id, words) : block != NULL;
 }
 
 bool gf_stream_append(struct gf_stream *stream, struct gf_id id,
                       const struct gf_stream_words *words, const struct gf_limits *limits)
 {
-    struct gf_stream_slot *slot = gf_id_tree_last(&stream->blocks);
-    uint64_t size = 0;
-
     GF_ASSERT(gf_id_compare(stream->last_id, id) < 0);
     if (GF_UNLIKELY(stream->tap != NULL))
         gf_stream_tell_appending(stream);
-    if (slot && gf_id_compare(slot->block->last, id) >= 0)
-        gf_stream_block_strip(slot->block);
-    for (uint32_t i = 0; i < words->count; i++)
-        size += words->words[i].size;
-    if (slot && !block_is_full(slot->block, size, limits)) {
-        struct gf_stream_block *block = gf_stream_block_append(slot->block, slot->first, id, words);
-
-        if (!block)
-            return false;
-        slot->block = block;
-    } else if (!append_new(stream, id, words)) {
+    if (!(stream->blocks.count > 0 ? append_last(stream, id, words, limits)
+                                   : append_new(stream, id, words)))
         return false;
-    }
     stream->length++;
     if (stream->entries_added < UINT64_MAX) /* RESTORE can set it to any number */
         stream->entries_added++;
@@ -135,7 +163,7 @@ void gf_stream_slot_drop(struct gf_stream *stream, struct gf_stream_slot *slot)
 {
     if (stream->tap)
         gf_stream_tell_block_going(stream, slot);
-    gf_free(GF_MEMORY_DATA, slot->block);
+    gf_stream_slot_free(stream, slot);
     (void)gf_id_tree_remove(&stream->blocks, slot->first);
 }
 
@@ -159,13 +187,19 @@ static void slot_shrink(struct gf_stream_slot *slot)
 bool gf_stream_remove(struct gf_stream *stream, struct gf_id id)
 {
     struct gf_stream_slot *slot = slot_of(stream, id);
+    bool is_removed;
 
-    if (!slot || !gf_stream_block_remove(slot->block, id))
+    if (!slot || gf_id_compare(id, gf_stream_slot_last(slot)) > 0)
+        return false;
+    gf_stream_slot_open(stream, slot);
+    is_removed = gf_stream_block_remove(slot->block, id);
+    if (is_removed && slot->block->live > 0 && slot != gf_id_tree_last(&stream->blocks))
+        slot_shrink(slot);
+    gf_stream_slot_close(stream, slot);
+    if (!is_removed)
         return false;
     if (slot->block->live == 0)
         gf_stream_slot_drop(stream, slot);
-    else if (slot != gf_id_tree_last(&stream->blocks))
-        slot_shrink(slot);
     stream->length--;
     if (stream->tap)
         gf_stream_tell_removed(stream, id);
@@ -191,11 +225,11 @@ static bool trim_keeps(const struct gf_stream_trim *trim, uint64_t length, struc
 
 /* trim_takes_block - all of the block may go. */
 static bool trim_takes_block(const struct gf_stream *stream, const struct gf_stream_trim *trim,
-                             const struct gf_stream_block *block)
+                             const struct gf_stream_slot *slot)
 {
     if (trim->kind == GF_STREAM_TRIM_MAXLEN)
-        return stream->length - block->live >= trim->maxlen;
-    return gf_id_compare(block->last, trim->minid) < 0;
+        return stream->length - gf_stream_slot_live(slot) >= trim->maxlen;
+    return gf_id_compare(gf_stream_slot_last(slot), trim->minid) < 0;
 }
 
 static bool trim_asks_groups(const struct gf_stream_trim *trim)
@@ -207,7 +241,7 @@ static bool trim_asks_groups(const struct gf_stream_trim *trim)
 static bool trim_entries(struct gf_stream *stream, const struct gf_stream_trim *trim,
                          const struct gf_stream_slot *slot, struct gf_pace *pace)
 {
-    struct gf_id last = slot->block->last;
+    struct gf_id last = gf_stream_slot_last(slot);
     struct gf_stream_entry entry;
     struct gf_stream_walk walk;
 
@@ -233,10 +267,10 @@ static uint64_t trim_with_groups(struct gf_stream *stream, const struct gf_strea
     const struct gf_stream_slot *slot = gf_id_tree_first(&stream->blocks);
     uint64_t length = stream->length;
 
-    while (slot &&
-           (trim->limit == 0 || length - stream->length + slot->block->live <= trim->limit)) {
-        bool is_whole = trim_takes_block(stream, trim, slot->block);
-        struct gf_id id = slot->block->last;
+    while (slot && (trim->limit == 0 ||
+                    length - stream->length + gf_stream_slot_live(slot) <= trim->limit)) {
+        bool is_whole = trim_takes_block(stream, trim, slot);
+        struct gf_id id = gf_stream_slot_last(slot);
 
         if (!trim_entries(stream, trim, slot, pace) || !is_whole || !gf_id_next(&id))
             break;
@@ -269,13 +303,13 @@ uint64_t gf_stream_trim(struct gf_stream *stream, const struct gf_stream_trim *t
     if (trim_asks_groups(trim))
         return trim_with_groups(stream, trim, pace);
     while ((slot = gf_id_tree_first(&stream->blocks)) != NULL) {
-        uint64_t live = slot->block->live;
+        uint64_t live = gf_stream_slot_live(slot);
 
         if (trim->kind == GF_STREAM_TRIM_MAXLEN && stream->length <= trim->maxlen)
             break;
         if (trim->limit > 0 && length - stream->length + live > trim->limit)
             break;
-        if (trim_takes_block(stream, trim, slot->block)) {
+        if (trim_takes_block(stream, trim, slot)) {
             gf_stream_slot_drop(stream, slot);
             stream->length -= live;
             gf_pace_step(pace, TRIM_BLOCK_STEPS);
@@ -283,6 +317,7 @@ uint64_t gf_stream_trim(struct gf_stream *stream, const struct gf_stream_trim *t
         }
         if (trim->approximate)
             break;
+        gf_stream_slot_open(stream, slot);
         while (slot->block->live > 0 &&
                !trim_keeps(trim, stream->length, gf_stream_first_id(stream))) {
             if (stream->tap)
@@ -290,12 +325,69 @@ uint64_t gf_stream_trim(struct gf_stream *stream, const struct gf_stream_trim *t
             gf_stream_block_shift(slot->block);
             stream->length--;
         }
+        gf_stream_slot_close(stream, slot);
         /* All that is left of it may have been removed, with a last id that is high enough. */
         if (slot->block->live == 0)
             gf_stream_slot_drop(stream, slot);
         break;
     }
     return length - stream->length;
+}
+
+int64_t gf_stream_trim_to_gap(struct gf_stream *stream, uint64_t length,
+                              const struct gf_stream_words *words, struct gf_pace *pace)
+{
+    struct gf_id_cursor cursor = {.leaf = stream->blocks.first};
+    struct gf_stream_block *gap;
+    uint64_t count = 0, blocks_count = 0;
+    struct gf_id id = GF_ID_MIN;
+
+    for (; blocks_count + 1 < stream->blocks.count; blocks_count++, gf_id_cursor_next(&cursor)) {
+        const struct gf_stream_slot *slot = gf_id_cursor_at(&stream->blocks, cursor);
+
+        if (stream->length - count - gf_stream_slot_live(slot) < length)
+            break;
+        count += gf_stream_slot_live(slot);
+        id = gf_stream_slot_last(slot);
+        gf_pace_step(pace, 1);
+    }
+    if (count == 0)
+        return 0;
+    gap = block_make(id, words);
+    if (!gap)
+        return -1;
+    for (; blocks_count > 0; blocks_count--) {
+        gf_stream_slot_drop(stream, gf_id_tree_first(&stream->blocks));
+        gf_pace_step(pace, TRIM_BLOCK_STEPS);
+    }
+    gf_stream_slot_add(stream, id, gf_stream_block_fit(gap));
+    stream->length -= count - 1;
+    return (int64_t)count;
+}
+
+bool gf_stream_would_lose_entries(const struct gf_stream *stream, uint64_t length)
+{
+    struct gf_id_cursor cursor = {.leaf = stream->blocks.first};
+    uint64_t count = 0;
+
+    for (uint64_t i = 1; count < 2 && i < stream->blocks.count; i++, gf_id_cursor_next(&cursor))
+        count += gf_stream_slot_live(gf_id_cursor_at(&stream->blocks, cursor));
+    return count >= 2 && stream->length - count >= length;
+}
+
+uint64_t gf_stream_length_within(const struct gf_stream *stream, uint64_t size, uint32_t blocks_max)
+{
+    struct gf_id_cursor cursor = {.leaf = stream->blocks.first};
+    uint64_t length = stream->length, left = stream->size;
+
+    for (uint32_t i = 0; left > size && i < blocks_max && i + 1 < stream->blocks.count; i++) {
+        const struct gf_stream_slot *slot = gf_id_cursor_at(&stream->blocks, cursor);
+
+        left -= gf_stream_slot_size(slot);
+        length -= gf_stream_slot_live(slot);
+        gf_id_cursor_next(&cursor);
+    }
+    return length;
 }
 
 uint64_t gf_stream_trim_steps(const struct gf_stream *stream, const struct gf_stream_trim *trim,
@@ -332,7 +424,7 @@ uint64_t gf_stream_count(const struct gf_stream *stream, struct gf_id from, stru
         cursor.leaf = stream->blocks.first;
     while (count <= max && (slot = gf_id_cursor_at(&stream->blocks, cursor)) != NULL &&
            gf_id_compare(slot->first, to) <= 0) {
-        count += slot->block->live;
+        count += gf_stream_slot_live(slot);
         gf_id_cursor_next(&cursor);
     }
     return count;
@@ -341,13 +433,14 @@ uint64_t gf_stream_count(const struct gf_stream *stream, struct gf_id from, stru
 struct gf_id gf_stream_first_id(const struct gf_stream *stream)
 {
     const struct gf_stream_slot *slot = gf_id_tree_first(&stream->blocks);
+    const struct gf_stream_block *block = slot ? gf_stream_slot_read(stream, slot) : NULL;
     struct gf_stream_place place;
     struct gf_stream_entry entry;
 
-    if (!slot)
+    if (!block)
         return GF_ID_MIN;
-    place = gf_stream_block_begin(slot->block);
-    (void)gf_stream_block_next(slot->block, &place, &entry);
+    place = gf_stream_block_begin(block);
+    (void)gf_stream_block_next(block, &place, &entry);
     return entry.id;
 }
 
@@ -355,7 +448,7 @@ struct gf_id gf_stream_edge_id(const struct gf_stream *stream)
 {
     const struct gf_stream_slot *slot = gf_id_tree_last(&stream->blocks);
 
-    return slot ? gf_stream_block_edge(slot->block) : GF_ID_MIN;
+    return slot ? gf_stream_block_edge(gf_stream_slot_read(stream, slot)) : GF_ID_MIN;
 }
 
 bool gf_stream_find(const struct gf_stream *stream, struct gf_id id,
@@ -371,9 +464,11 @@ static void walk_to_block(struct gf_stream_walk *walk)
 {
     const struct gf_stream_slot *slot = gf_id_cursor_at(&walk->stream->blocks, walk->cursor);
 
-    walk->block = slot ? slot->block : NULL;
+    if (slot && gf_id_compare(slot->first, walk->to) > 0)
+        slot = NULL;
+    walk->block = slot ? gf_stream_slot_read(walk->stream, slot) : NULL;
     if (slot)
-        walk->place = gf_stream_block_begin(slot->block);
+        walk->place = gf_stream_block_begin(walk->block);
 }
 
 void gf_stream_walk_start(struct gf_stream_walk *walk, const struct gf_stream *stream,
@@ -383,11 +478,11 @@ void gf_stream_walk_start(struct gf_stream_walk *walk, const struct gf_stream *s
     walk->cursor = gf_id_tree_seek_back(&stream->blocks, from);
     if (!walk->cursor.leaf)
         walk->cursor.leaf = stream->blocks.first;
-    walk_to_block(walk);
-    if (walk->block && gf_id_compare(walk->block->last, from) < 0) {
+    if (walk->cursor.leaf &&
+        gf_id_compare(gf_stream_slot_last(gf_id_cursor_at(&stream->blocks, walk->cursor)), from) <
+            0)
         gf_id_cursor_next(&walk->cursor);
-        walk_to_block(walk);
-    }
+    walk_to_block(walk);
 }
 
 bool gf_stream_walk_next(struct gf_stream_walk *walk, struct gf_stream_entry *ret_entry)
@@ -481,12 +576,14 @@ static uint64_t blocks_memory(const struct gf_stream *stream, uint64_t samples,
 
     while ((slot = gf_id_cursor_at(&stream->blocks, cursor)) != NULL &&
            (samples == 0 || seen < samples)) {
-        size += gf_alloc_size(slot->block);
+        size += gf_block_is_on_disk(slot->block) ? gf_stream_slot_size(slot)
+                                                 : gf_alloc_size(slot->block);
         seen++;
         gf_id_cursor_next(&cursor);
         gf_pace_step(pace, 1);
     }
-    return seen > 0 ? size / seen * (stream->blocks.count - seen) + size : 0;
+    size += seen > 0 ? size / seen * (stream->blocks.count - seen) : 0;
+    return size > stream->size ? size : stream->size;
 }
 
 bool gf_stream_defrag(struct gf_stream *stream, struct gf_defrag_walk *walk)
@@ -501,7 +598,10 @@ bool gf_stream_defrag(struct gf_stream *stream, struct gf_defrag_walk *walk)
         walk->cursor[1] = slot->first.seq;
         if (walk->budget <= 0)
             return false;
-        slot->block = gf_defrag_block(walk, slot->block);
+        if (gf_block_is_on_disk(slot->block))
+            walk->budget--;
+        else
+            slot->block = gf_defrag_block(walk, slot->block);
     }
     return true;
 }
@@ -532,23 +632,26 @@ void gf_stream_check(const struct gf_stream *stream)
     struct gf_id_cursor cursor = {.leaf = stream->blocks.first};
     const struct gf_stream_slot *slot;
     struct gf_id last = GF_ID_MIN;
-    uint64_t length = 0;
+    uint64_t length = 0, size = 0;
 
     gf_id_tree_check(&stream->blocks);
     while ((slot = gf_id_cursor_at(&stream->blocks, cursor)) != NULL) {
+        const struct gf_stream_block *block = gf_stream_slot_read(stream, slot);
         struct gf_id below = slot->first;
 
-        GF_ASSERT(gf_stream_block_is_sound(slot->block));
-        GF_ASSERT(slot->block->live > 0);
-        GF_ASSERT(slot->block->tail_removed == block_tail_is_removed(slot->block));
+        GF_ASSERT(gf_stream_block_is_sound(block));
+        GF_ASSERT(block->live > 0);
+        GF_ASSERT(block->tail_removed == block_tail_is_removed(block));
         GF_ASSERT(gf_id_compare(last, slot->first) < 0);
         GF_ASSERT(gf_id_previous(&below));
-        GF_ASSERT(gf_id_compare(below, slot->block->base) <= 0);
-        last = slot->block->last;
-        length += slot->block->live;
+        GF_ASSERT(gf_id_compare(below, block->base) <= 0);
+        last = block->last;
+        length += block->live;
+        size += gf_stream_slot_size(slot);
         gf_id_cursor_next(&cursor);
     }
     GF_ASSERT(length == stream->length);
+    GF_ASSERT(size == stream->size);
     GF_ASSERT(gf_id_compare(gf_stream_edge_id(stream), stream->last_id) <= 0);
     for (uint32_t i = 0; i < stream->groups_count; i++) {
         if (i > 0)

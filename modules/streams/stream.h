@@ -23,8 +23,8 @@ struct gf_tap;
 
 /* Where a block is: the tree's record. */
 struct gf_stream_slot {
-    struct gf_id first; /* id of the first entry it ever had */
-    struct gf_stream_block *block;
+    struct gf_id first;            /* id of the first entry it ever had */
+    struct gf_stream_block *block; /* owned; or on disk (stream_paging.h) */
 };
 
 /* Invariants (gf_stream_check walks them):
@@ -35,6 +35,9 @@ struct gf_stream_slot {
 struct gf_stream {
     struct gf_id_tree blocks;        /* of struct gf_stream_slot */
     uint64_t length;                 /* entries */
+    uint64_t size;                   /* bytes of all blocks: gf_stream_slot_size */
+    uint64_t disk_size;              /* ... of those on disk */
+    struct gf_id next_out;           /* where paging goes on */
     uint64_t entries_added;          /* ever */
     struct gf_id last_id;            /* of the last entry added, or as XSETID says */
     struct gf_id max_deleted;        /* the highest id that was removed by XDEL */
@@ -62,6 +65,10 @@ bool gf_stream_remove(struct gf_stream *stream, struct gf_id id);
 
 /* gf_stream_delete - the same, and max_deleted remembers it. */
 bool gf_stream_delete(struct gf_stream *stream, struct gf_id id);
+
+/* gf_stream_slot_add - takes a block that begins at `first`; the caller corrects `length`. */
+void gf_stream_slot_add(struct gf_stream *stream, struct gf_id first,
+                        struct gf_stream_block *block);
 
 /* gf_stream_slot_drop - the block is freed and forgotten; the caller corrects `length`. */
 void gf_stream_slot_drop(struct gf_stream *stream, struct gf_stream_slot *slot);
@@ -93,6 +100,20 @@ struct gf_stream_trim {
 /* gf_stream_trim - returns how many entries went. pace: NULL, or it may pause meanwhile. */
 uint64_t gf_stream_trim(struct gf_stream *stream, const struct gf_stream_trim *trim,
                         struct gf_pace *pace);
+/* gf_stream_trim_to_gap - whole blocks go while `length` entries are left, but never the last.
+ * One entry with `words` takes the id of the last that went, so exactly those readers see it that
+ * have missed some. Returns how many went; -1: there is no memory, and nothing has changed. */
+int64_t gf_stream_trim_to_gap(struct gf_stream *stream, uint64_t length,
+                              const struct gf_stream_words *words, struct gf_pace *pace);
+
+/* gf_stream_would_lose_entries - such a trim would take more than one entry, which may be a gap. */
+bool gf_stream_would_lose_entries(const struct gf_stream *stream, uint64_t length);
+
+/* gf_stream_length_within - entries that are left once enough blocks, but at most `blocks_max`,
+ * have gone for the others to have `size` bytes. */
+uint64_t gf_stream_length_within(const struct gf_stream *stream, uint64_t size,
+                                 uint32_t blocks_max);
+
 /* gf_stream_trim_steps - about how much of gf_pace_step that takes, as far as `max`. */
 uint64_t gf_stream_trim_steps(const struct gf_stream *stream, const struct gf_stream_trim *trim,
                               uint64_t max);

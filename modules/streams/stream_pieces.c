@@ -3,11 +3,12 @@
 
 #include "core/alloc.h"
 #include "core/pace.h"
+#include "modules/streams/stream_paging.h"
 #include "modules/streams/stream_save.h"
 
 enum operation {
     OP_BLOCK = 1,     /* block                behind the others */
-    OP_FIRST_BLOCK,   /* block                in the place of the first */
+    OP_FIRST_BLOCK,   /* block                in the place of the first; or a gap in front of it */
     OP_DROP_BELOW,    /* id                   the blocks that begin below it go */
     OP_DROP_FROM,     /* id                   ... or those that do not */
     OP_REMOVE,        /* id */
@@ -40,13 +41,13 @@ static bool is_saved(const struct gf_tap *tap, struct gf_id id)
 /* The cursor has to get behind a long block. */
 static bool is_long(const struct gf_tap *tap, const struct gf_stream_slot *slot)
 {
-    return gf_tap_is_long(tap, slot->block->used) &&
-           gf_id_compare(slot->block->last, GF_ID_MAX) < 0;
+    return gf_tap_is_long(tap, gf_stream_slot_size(slot) - sizeof(*slot->block)) &&
+           gf_id_compare(gf_stream_slot_last(slot), GF_ID_MAX) < 0;
 }
 
 static struct gf_id id_behind(const struct gf_stream_slot *slot)
 {
-    struct gf_id id = slot->block->last;
+    struct gf_id id = gf_stream_slot_last(slot);
 
     (void)gf_id_next(&id);
     return id;
@@ -90,10 +91,11 @@ static void receipt_save(struct gf_saver *saver, const struct gf_stream_receipt 
 static struct gf_id appended_from(const struct gf_stream *stream)
 {
     const struct gf_stream_slot *last = gf_id_tree_last(&stream->blocks);
+    const struct gf_stream_block *block = last ? gf_stream_slot_read(stream, last) : NULL;
 
     if (!last)
         return GF_ID_MIN;
-    if (last->block->used >= GF_STREAM_BLOCK_BYTES_MAX && !last->block->tail_removed)
+    if (block->used >= GF_STREAM_BLOCK_BYTES_MAX && !block->tail_removed)
         return id_behind(last);
     return last->first;
 }
@@ -136,7 +138,7 @@ void gf_stream_tell_removed(const struct gf_stream *stream, struct gf_id id)
     struct gf_saver *saver;
 
     if (!is_saved(tap, id)) {
-        if (next && gf_id_compare(id, next->block->last) <= 0)
+        if (next && gf_id_compare(id, gf_stream_slot_last(next)) <= 0)
             gf_tap_forget_long(tap);
         return;
     }
@@ -235,20 +237,20 @@ static void stream_attach(void *value, struct gf_tap *tap)
 }
 
 /* Returns false: the piece is full, and has only a part of the block. */
-static bool block_save(struct gf_tap *tap, const struct gf_stream_slot *slot,
+static bool block_save(const struct gf_stream *stream, const struct gf_stream_slot *slot,
                        struct gf_saver *saver, size_t end)
 {
-    struct gf_bytes data[GF_LONG_STRINGS_MAX] = {
-        {.data = slot->block->data, .size = slot->block->used}};
+    const struct gf_stream_block *block = gf_stream_slot_read(stream, slot);
+    struct gf_bytes data[GF_LONG_STRINGS_MAX] = {{.data = block->data, .size = block->used}};
 
-    if (!is_long(tap, slot)) {
+    if (!is_long(stream->tap, slot)) {
         gf_save_u64(saver, OP_BLOCK);
-        gf_stream_save_block(slot, saver);
+        gf_stream_save_block(stream, slot, saver);
         return true;
     }
-    if (!gf_tap_save_long(tap, saver, end, data))
+    if (!gf_tap_save_long(stream->tap, saver, end, data))
         return false;
-    gf_stream_save_long_block(slot, saver);
+    gf_stream_save_long_block(slot->first, block, saver);
     return true;
 }
 
@@ -263,7 +265,7 @@ static bool blocks_save(const struct gf_stream *stream, struct gf_saver *saver, 
     while ((slot = gf_id_cursor_at(&stream->blocks, cursor)) &&
            (slot != last || is_long(tap, slot))) {
         cursor_set(tap, slot->first);
-        if (gf_chain_size(saver->chain) >= end || !block_save(tap, slot, saver, end))
+        if (gf_chain_size(saver->chain) >= end || !block_save(stream, slot, saver, end))
             return false;
         cursor_set(tap, id_behind(slot));
         gf_id_cursor_next(&cursor);
@@ -310,11 +312,11 @@ static void ends_save(const struct gf_stream *stream, struct gf_saver *saver)
 
     if (first && is_saved(stream->tap, first->first) && !is_long(stream->tap, first)) {
         gf_save_u64(saver, OP_FIRST_BLOCK);
-        gf_stream_save_block(first, saver);
+        gf_stream_save_block(stream, first, saver);
     }
     if (last && !is_saved(stream->tap, last->first)) {
         gf_save_u64(saver, OP_BLOCK);
-        gf_stream_save_block(last, saver);
+        gf_stream_save_block(stream, last, saver);
     }
 }
 
@@ -352,15 +354,19 @@ static bool first_block_load(struct gf_stream *stream, struct gf_loader *loader)
     struct gf_stream_slot *slot = gf_id_tree_first(&stream->blocks);
     struct gf_id first;
     struct gf_stream_block *block = gf_stream_load_block(loader, NULL, GF_ID_MIN, &first);
+    bool is_gap = block && (!slot || gf_id_compare(block->last, slot->first) < 0);
 
-    if (!block || !slot || gf_id_compare(slot->first, first) != 0 ||
-        gf_id_compare(slot->block->last, block->last) != 0) {
+    if (!block || (!is_gap && (gf_id_compare(slot->first, first) != 0 ||
+                               gf_id_compare(gf_stream_slot_last(slot), block->last) != 0))) {
         gf_free(GF_MEMORY_DATA, block);
         return false;
     }
-    stream->length = stream->length - slot->block->live + block->live;
-    gf_free(GF_MEMORY_DATA, slot->block);
-    slot->block = block;
+    if (!is_gap) {
+        stream->length -= gf_stream_slot_live(slot);
+        gf_stream_slot_drop(stream, slot);
+    }
+    gf_stream_slot_add(stream, first, block);
+    stream->length += block->live;
     return true;
 }
 
@@ -371,7 +377,7 @@ static void blocks_drop(struct gf_stream *stream, bool below, struct gf_loader *
 
     while ((slot = below ? gf_id_tree_first(&stream->blocks) : gf_id_tree_last(&stream->blocks)) &&
            (gf_id_compare(slot->first, id) < 0) == below) {
-        stream->length -= slot->block->live;
+        stream->length -= gf_stream_slot_live(slot);
         gf_stream_slot_drop(stream, slot);
         gf_pace_step(loader->pace, 1);
     }

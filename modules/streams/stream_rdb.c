@@ -5,6 +5,7 @@
 #include "modules/streams/stream_group.h"
 #include "modules/streams/stream_idle.h"
 #include "modules/streams/stream_idmp.h"
+#include "modules/streams/stream_paging.h"
 #include "protocol/rdb/stream_node.h"
 #include "protocol/rdb/stream_reader.h"
 #include "protocol/rdb/writer.h"
@@ -75,13 +76,15 @@ static bool block_write(struct output *out, const struct gf_stream_block *block)
     return gf_rdb_stream_node_write(&out->node, out->chain);
 }
 
-static bool blocks_write(struct output *out, const struct gf_id_tree *blocks)
+static bool blocks_write(struct output *out, const struct gf_stream *stream)
 {
+    const struct gf_id_tree *blocks = &stream->blocks;
     struct gf_id_cursor cursor = {.leaf = blocks->first};
     const struct gf_stream_slot *slot;
 
     gf_rdb_write_length(out->chain, blocks->count);
-    while ((slot = gf_id_cursor_at(blocks, cursor)) != NULL && block_write(out, slot->block))
+    while ((slot = gf_id_cursor_at(blocks, cursor)) != NULL &&
+           block_write(out, gf_stream_slot_read(stream, slot)))
         gf_id_cursor_next(&cursor);
     gf_rdb_stream_node_deinit(&out->node);
     gf_rdb_entry_deinit(&out->entry);
@@ -189,7 +192,7 @@ uint32_t gf_stream_rdb_write(const struct gf_stream *stream, struct gf_chain *ch
                           !gf_id_is_zero(stream->max_deleted);
 
     gf_rdb_write_number(chain, needs_counters ? GF_RDB_STREAM_2 : GF_RDB_STREAM, 1);
-    if (!blocks_write(&out, &stream->blocks))
+    if (!blocks_write(&out, stream))
         return 0;
     gf_rdb_write_length(chain, stream->length);
     id_write(&out, stream->last_id);

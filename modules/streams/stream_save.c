@@ -23,6 +23,7 @@
 #include "modules/keyspace/piece_type.h"
 #include "modules/streams/stream_group.h"
 #include "modules/streams/stream_idmp.h"
+#include "modules/streams/stream_paging.h"
 
 #define WEIGHT_MAX (UINT32_MAX / 4)
 #define BLOCK_SIZE_MIN 13u /* bytes of a saved block, at least */
@@ -39,11 +40,10 @@ void gf_stream_save_id(struct gf_saver *saver, struct gf_id id)
     gf_save_u64(saver, id.seq);
 }
 
-static void save_block_head(const struct gf_stream_slot *slot, struct gf_saver *saver)
+static void save_block_head(struct gf_id first, const struct gf_stream_block *block,
+                            struct gf_saver *saver)
 {
-    const struct gf_stream_block *block = slot->block;
-
-    gf_stream_save_id(saver, slot->first);
+    gf_stream_save_id(saver, first);
     gf_stream_save_id(saver, block->base);
     gf_stream_save_id(saver, block->last);
     gf_save_u64(saver, block->live);
@@ -52,18 +52,20 @@ static void save_block_head(const struct gf_stream_slot *slot, struct gf_saver *
     gf_save_u64(saver, block->fields);
 }
 
-void gf_stream_save_long_block(const struct gf_stream_slot *slot, struct gf_saver *saver)
+void gf_stream_save_long_block(struct gf_id first, const struct gf_stream_block *block,
+                               struct gf_saver *saver)
 {
-    save_block_head(slot, saver);
-    gf_save_u64(saver, slot->block->fields_size);
-    gf_save_u64(saver, slot->block->start);
+    save_block_head(first, block, saver);
+    gf_save_u64(saver, block->fields_size);
+    gf_save_u64(saver, block->start);
 }
 
-void gf_stream_save_block(const struct gf_stream_slot *slot, struct gf_saver *saver)
+void gf_stream_save_block(const struct gf_stream *stream, const struct gf_stream_slot *slot,
+                          struct gf_saver *saver)
 {
-    const struct gf_stream_block *block = slot->block;
+    const struct gf_stream_block *block = gf_stream_slot_read(stream, slot);
 
-    save_block_head(slot, saver);
+    save_block_head(slot->first, block, saver);
     gf_save_bytes(saver, (struct gf_bytes){.data = block->data, .size = block->fields_size});
     gf_save_bytes(saver, (struct gf_bytes){.data = block->data + block->start,
                                            .size = block->used - block->start});
@@ -166,7 +168,7 @@ void gf_stream_save(const struct gf_stream *stream, struct gf_saver *saver)
     gf_stream_save_head(stream, saver);
     gf_save_u64(saver, stream->blocks.count);
     while ((slot = gf_id_cursor_at(&stream->blocks, cursor)) != NULL) {
-        gf_stream_save_block(slot, saver);
+        gf_stream_save_block(stream, slot, saver);
         gf_id_cursor_next(&cursor);
     }
     gf_save_u64(saver, stream->groups_count);
@@ -266,12 +268,11 @@ bool gf_stream_load_last_block(struct gf_stream *stream, struct gf_loader *loade
     struct gf_stream_slot *slot = gf_id_tree_last(&stream->blocks);
     struct gf_id first;
     struct gf_stream_block *block =
-        gf_stream_load_block(loader, data, slot ? slot->block->last : GF_ID_MIN, &first);
+        gf_stream_load_block(loader, data, slot ? gf_stream_slot_last(slot) : GF_ID_MIN, &first);
 
     if (!block)
         return false;
-    slot = gf_id_tree_add(&stream->blocks, first);
-    slot->block = block;
+    gf_stream_slot_add(stream, first, block);
     stream->length += block->live;
     return true;
 }
@@ -449,13 +450,13 @@ static bool copy_blocks(struct gf_stream *copy, const struct gf_stream *stream,
     const struct gf_stream_slot *slot;
 
     while ((slot = gf_id_cursor_at(&stream->blocks, cursor)) != NULL) {
-        struct gf_stream_block *block = gf_stream_block_copy(slot->block);
-        struct gf_stream_slot *added;
+        struct gf_stream_block *block = slot->block;
 
-        if (!block)
+        if (gf_block_is_on_disk(block))
+            gf_disk_extent_acquire(gf_disk_extent_of(block));
+        else if (!(block = gf_stream_block_copy(block)))
             return false;
-        added = gf_id_tree_add(&copy->blocks, slot->first);
-        added->block = block;
+        gf_stream_slot_add(copy, slot->first, block);
         gf_id_cursor_next(&cursor);
         gf_pace_step(pace, 8);
     }

@@ -24,9 +24,11 @@ uint64_t gf_stream_digest(const struct gf_stream *stream, uint64_t seed);
 /* The parts that stream_pieces.c saves, too. A stream's head is its counters and ids; a group's is
  * its name, its counters and its consumers. */
 void gf_stream_save_id(struct gf_saver *saver, struct gf_id id);
-void gf_stream_save_block(const struct gf_stream_slot *slot, struct gf_saver *saver);
+void gf_stream_save_block(const struct gf_stream *stream, const struct gf_stream_slot *slot,
+                          struct gf_saver *saver);
 /* gf_stream_save_long_block - without its data, which has gone as a long string (piece_type.h). */
-void gf_stream_save_long_block(const struct gf_stream_slot *slot, struct gf_saver *saver);
+void gf_stream_save_long_block(struct gf_id first, const struct gf_stream_block *block,
+                               struct gf_saver *saver);
 void gf_stream_save_head(const struct gf_stream *stream, struct gf_saver *saver);
 void gf_stream_save_group_head(const struct gf_stream_group *group, struct gf_saver *saver);
 void gf_stream_save_idmp_head(const struct gf_stream *stream, struct gf_saver *saver);

@@ -224,15 +224,30 @@ static void xadd(struct gf_exec *x)
     gf_streams_reply_id(x->reply, id);
 }
 
+/* GAP field value ...: how the server trims the stream of a feed. */
+static struct gf_stream_words next_gap(struct gf_args *args, const struct gf_stream_trim *trim)
+{
+    struct gf_stream_words words = {0};
+
+    if (trim->kind != GF_STREAM_TRIM_MAXLEN || !trim->approximate || gf_args_left(args) < 3 ||
+        gf_args_left(args) % 2 == 0 || !gf_args_skip_if(args, "GAP"))
+        return words;
+    words = (struct gf_stream_words){&args->words[args->index], gf_args_left(args)};
+    args->index = args->count;
+    return words;
+}
+
 static void xtrim(struct gf_exec *x)
 {
     struct gf_streams_trim_options options = {.limited = false};
     struct gf_place place = gf_place_next(x);
     struct gf_stream *stream;
-    uint64_t trimmed;
+    struct gf_stream_words gap;
+    int64_t trimmed = 0;
 
     while (gf_streams_next_trim(x->args, &options))
         continue;
+    gap = next_gap(x->args, &options.trim);
     if (gf_args_left(x->args) > 0)
         gf_args_fail(x->args, GF_MSG_SYNTAX);
     if (options.trim.kind == GF_STREAM_TRIM_NONE && options.trim.limit == 0)
@@ -242,10 +257,16 @@ static void xtrim(struct gf_exec *x)
         trim_is_long(x, stream, &options.trim))
         return;
 
-    trimmed = stream ? gf_stream_trim(stream, &options.trim, &x->pace) : 0;
+    if (stream && gap.count > 0)
+        trimmed = gf_stream_trim_to_gap(stream, options.trim.maxlen, &gap, &x->pace);
+    else if (stream)
+        trimmed = (int64_t)gf_stream_trim(stream, &options.trim, &x->pace);
     if (trimmed > 0)
         gf_streams_changed(x, &place, "xtrim");
-    gf_reply_int(x->reply, (int64_t)trimmed);
+    if (trimmed < 0)
+        gf_reply_error(x->reply, GF_MSG_OOM);
+    else
+        gf_reply_int(x->reply, trimmed);
 }
 
 static void xdel(struct gf_exec *x)

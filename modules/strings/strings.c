@@ -5,6 +5,7 @@
 #include "modules/strings/strings.h"
 
 #include "core/alloc.h"
+#include "modules/keyspace/heap.h"
 #include "modules/keyspace/sharing.h"
 #include "modules/keyspace/stub.h"
 #include "modules/store.h"
@@ -20,6 +21,20 @@ bool gf_string_answer_shared(struct gf_reply *reply, const struct gf_keyspace *k
     if (share != NULL)
         gf_reply_bulk_shared(reply, share, gf_object_bytes(object).size);
     return share != NULL;
+}
+
+const struct gf_object *gf_string_find_long(struct gf_exec *x, struct gf_bytes key)
+{
+    const struct gf_heap *heap = gf_keyspace_context_of(x->keyspace)->heap;
+    const struct gf_object *object;
+
+    if (GF_LIKELY(!heap || !heap->stubs))
+        return NULL;
+    object = gf_keyspace_peek_key(x->keyspace, x->key_hash, key, x->now_ms);
+    if (!object || !gf_object_is_long_stub(object))
+        return NULL;
+    gf_exec_looked_up(x, key, true);
+    return gf_keyspace_find_key(x->keyspace, x->key_hash, key, x->now_ms);
 }
 
 void gf_string_answer_long(struct gf_exec *x, struct gf_bytes bytes)
@@ -347,12 +362,14 @@ static void getdel(struct gf_exec *x)
 static void strlen_run(struct gf_exec *x)
 {
     struct gf_bytes key = gf_args_next(x->args);
+    const struct gf_object *stub = gf_string_find_long(x, key);
     char number[GF_I64_TEXT_MAX];
     struct gf_object *object;
 
-    if (!gf_string_find(x, key, &object))
-        return;
-    gf_reply_int(x->reply, object ? (int64_t)gf_string_bytes(object, number).size : 0);
+    if (stub)
+        gf_reply_int(x->reply, gf_object_cold_size(stub));
+    else if (gf_string_find(x, key, &object))
+        gf_reply_int(x->reply, object ? (int64_t)gf_string_bytes(object, number).size : 0);
 }
 
 /* clang-format off */
@@ -456,6 +473,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "STRLEN", .run = strlen_run, .flags = GF_READ | GF_FAST, .arity = 2,
+        .more_flags = GF_READS_PART,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RO,
         .since = "2.2.0", .group = "string", .complexity = "O(1)",
         .summary = "The size of a value in bytes.",

@@ -32,6 +32,10 @@ static inline bool gf_string_find(struct gf_exec *x, struct gf_bytes key,
     return gf_string_check(x, *ret_object);
 }
 
+/* gf_string_find_long - the stub of the first key, if that has a long string on disk; it counts as
+ * found then. Otherwise NULL, and nothing has happened. */
+const struct gf_object *gf_string_find_long(struct gf_exec *x, struct gf_bytes key);
+
 /* gf_string_find_old - the same for a command that writes and answers what was there before: a
  * client reads with it, so it counts as a hit or a miss. */
 static inline bool gf_string_find_old(struct gf_exec *x, struct gf_bytes key,

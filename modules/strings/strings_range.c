@@ -1,6 +1,10 @@
 /* Parts of a string: APPEND, GETRANGE, SETRANGE. */
 #include "core/alloc.h"
+#include "modules/keyspace/heap.h"
+#include "modules/keyspace/stub.h"
 #include "modules/strings/strings.h"
+
+#define PART_SIZE_MAX (1u << 20)
 
 /* size_is_allowed - `size` and `more` bytes together; otherwise the error is answered. */
 static bool size_is_allowed(struct gf_exec *x, uint64_t size, uint64_t more)
@@ -75,13 +79,15 @@ static void append(struct gf_exec *x)
     gf_reply_int(x->reply, (int64_t)(size + more.size));
 }
 
-/* range_cut - bytes start .. end of `bytes`, both included; negative ones count from its end. */
-static struct gf_bytes range_cut(struct gf_bytes bytes, int64_t start, int64_t end)
-{
-    int64_t size = (int64_t)bytes.size;
+struct range {
+    size_t offset, size;
+};
 
+/* range_cut - bytes start .. end of so many, both included; negative ones count from the end. */
+static struct range range_cut(int64_t size, int64_t start, int64_t end)
+{
     if (start < 0 && end < 0 && start > end)
-        return GF_BYTES("");
+        return (struct range){0};
     if (start < 0)
         start = start + size > 0 ? start + size : 0;
     if (end < 0)
@@ -89,8 +95,43 @@ static struct gf_bytes range_cut(struct gf_bytes bytes, int64_t start, int64_t e
     if (end >= size)
         end = size - 1;
     if (start > end)
-        return GF_BYTES("");
-    return (struct gf_bytes){.data = bytes.data + start, .size = (size_t)(end - start + 1)};
+        return (struct range){0};
+    return (struct range){.offset = (size_t)start, .size = (size_t)(end - start + 1)};
+}
+
+struct one_key {
+    struct gf_found_keys keys; /* first */
+    struct gf_bytes key;       /* its data is NULL once it has been given */
+};
+
+static bool one_key_next(struct gf_found_keys *keys, struct gf_bytes *ret_key)
+{
+    *ret_key = ((struct one_key *)keys)->key;
+    ((struct one_key *)keys)->key.data = NULL;
+    return ret_key->data != NULL;
+}
+
+/* A short range comes from the extents that have it. For a long one the whole string is brought in,
+ * so that it counts against the budget of memory. Returns whether it has answered. */
+static bool range_answer_from_disk(struct gf_exec *x, struct gf_bytes key,
+                                   const struct gf_object *stub, struct range range)
+{
+    struct gf_stub_store *store = gf_keyspace_context_of(x->keyspace)->heap->stubs;
+    char *part;
+    bool is_read;
+
+    if (range.size > PART_SIZE_MAX) {
+        if (!store->page_in || store->page_in(x, &(struct one_key){{one_key_next}, key}.keys))
+            return false;
+        gf_reply_error(x->reply, GF_MSG_OOM);
+        return true;
+    }
+    part = gf_alloc(GF_MEMORY_BUFFERS, range.size + 1);
+    is_read = store->copy_part(stub, range.offset, range.size, part);
+    if (is_read)
+        gf_reply_bulk(x->reply, (struct gf_bytes){part, range.size});
+    gf_free(GF_MEMORY_BUFFERS, part);
+    return is_read;
 }
 
 static void getrange(struct gf_exec *x)
@@ -100,13 +141,24 @@ static void getrange(struct gf_exec *x)
     int64_t end = gf_args_next_i64(x->args);
     struct gf_bytes bytes = GF_BYTES("");
     char text[GF_I64_TEXT_MAX];
+    const struct gf_object *stub;
     struct gf_object *object;
+    struct range range;
 
-    if (!gf_args_finish(x->args, x->reply) || !gf_string_find(x, key, &object))
+    if (!gf_args_finish(x->args, x->reply))
+        return;
+    stub = gf_string_find_long(x, key);
+    if (stub &&
+        range_answer_from_disk(x, key, stub, range_cut(gf_object_cold_size(stub), start, end)))
+        return;
+    if (stub)
+        object = gf_keyspace_peek(x->keyspace, x->key_hash, key, x->now_ms);
+    else if (!gf_string_find(x, key, &object))
         return;
     if (object != NULL)
-        bytes = range_cut(gf_string_bytes(object, text), start, end);
-    gf_string_answer_long(x, bytes);
+        bytes = gf_string_bytes(object, text);
+    range = range_cut((int64_t)bytes.size, start, end);
+    gf_string_answer_long(x, (struct gf_bytes){bytes.data + range.offset, range.size});
 }
 
 /* A new string, with zeroes in front of `part`: the key is there when all of it is. */
@@ -178,6 +230,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "GETRANGE", .run = getrange, .flags = GF_READ | GF_SLICED, .arity = 4,
+        .more_flags = GF_READS_PART,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
         .since = "2.4.0", .group = "string", .complexity = "O(N) in the size of the answer",
         .summary = "A part of a value, given by its first and last byte.",
@@ -187,6 +240,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "SUBSTR", .run = getrange, .flags = GF_READ | GF_SLICED, .arity = 4,
+        .more_flags = GF_READS_PART,
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
         .deprecated_since = "2.0.0", .replaced_by = "`GETRANGE`",
         .since = "1.0.0", .group = "string", .complexity = "O(N) in the size of the answer",

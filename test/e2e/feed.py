@@ -451,7 +451,9 @@ class Memory(Case):
             self.send(["SET", key, key.ljust(20000)])
         self.send("CONFIG SET maxmemory 0")
         self.check_events(dict.fromkeys(set(keys) - set(self.send("KEYS k*")), "evicted"))
-        self.assertEqual({it["value"].strip() == it["key"] for it in self.entries(1, "values")}, {True})
+        gap, *entries = self.entries(2, "values")
+        self.assertEqual(gap["event"], "gap")
+        self.assertEqual({it["value"].strip() == it["key"] for it in entries}, {True})
 
     def test_an_expired_value_comes_from_disk(self):
         self.start(*COLD_OPTIONS)

@@ -30,7 +30,7 @@ static void core_woken(void)
     if (!worker->cold || worker->cold->is_leaving ||
         !sim_one_in(node_of(worker)->world, SPILL_ONE_IN))
         return;
-    (void)gf_cold_spill(worker);
+    (void)gf_cold_spill(worker, 0);
     gf_cold_file_flush(&worker->cold->file);
 }
 
@@ -52,7 +52,7 @@ static void file_closing(void)
         free_count += it->pins == 0;
     }
     SIM_CHECK(world, file->free_count == free_count);
-    SIM_CHECK(world, file->stubs_count == 0);
+    SIM_CHECK(world, file->store.keys_count == 0);
     SIM_CHECK(world, gf_cold_live_size(worker) == 0);
 }
 
@@ -79,6 +79,7 @@ void sim_stubs_begin(struct gf_worker *worker)
     for (; file->segments_count > count; file->free_count--)
         gf_list_remove(&file->segments[--file->segments_count].link);
     file->store.size_min = 0;
+    file->store.long_size_max = worker->cold->extents.store.size = 0;
     if (!node->world->kind.pieces && large_size < file->store.size_max)
         file->store.size_max = large_size;
     node->machine.cold.woken = core_woken;

@@ -119,6 +119,12 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} is close to maxmemory, where writes fail."}
 
+      - alert: GofishWaitsForMemory
+        expr: gofish_memory_wait_ratio > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Commands on {{ $labels.instance }} wait for memory. Raise maxmemory."}
+
       # The counters catch refusals between two scrapes.
       - alert: GofishRefusesWrites
         expr: >-

@@ -227,6 +227,17 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'gofish_memory_wait_ratio{instance="ill"}', values: '0.9x20'}
+      - {series: 'gofish_memory_wait_ratio{instance="well"}', values: '0x18 1 1'}
+    alert_rule_test:
+      - alertname: GofishWaitsForMemory
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "Commands on ill wait for memory. Raise maxmemory."}
+
+  - interval: 1m
+    input_series:
       - {series: 'gofish_takes_writes{instance="ill"}', values: '0x20'}
       - {series: 'gofish_takes_writes{instance="well"}', values: '1x18 0 1'}
       - {series: 'redis_errors_total{instance="ill",job="rarely",err="OOM"}', values: '0+1x20'}

@@ -64,7 +64,7 @@ static void feed_describe(const struct gf_destination *feed, struct gf_reply *re
     char events[GF_NOTIFY_TEXT_MAX];
 
     gf_notify_format(feed->classes, events);
-    gf_reply_map(reply, 5);
+    gf_reply_map(reply, 5 + (feed->size_max > 0));
     gf_reply_bulk_text(reply, "stream");
     gf_reply_bulk(reply, feed->stream);
     gf_reply_bulk_text(reply, "prefixes");
@@ -75,6 +75,8 @@ static void feed_describe(const struct gf_destination *feed, struct gf_reply *re
     gf_reply_bulk_text(reply, "values");
     gf_reply_bool(reply, feed->has_values);
     gf_reply_field_int(reply, "maxlen", (int64_t)feed->length_max);
+    if (feed->size_max > 0)
+        gf_reply_field_int(reply, "maxsize", (int64_t)feed->size_max);
 }
 
 static void feed_list(struct gf_exec *x)
@@ -98,7 +100,8 @@ static const struct gf_command commands[] = {
                  .flags = GF_ARG_OPTIONAL | GF_ARG_MULTIPLE | GF_ARG_MULTIPLE_TOKEN},
                 {.name = "classes", .type = GF_ARG_STRING, .token = "EVENTS", .flags = GF_ARG_OPTIONAL},
                 {.name = "values", .type = GF_ARG_TOKEN, .token = "VALUES", .flags = GF_ARG_OPTIONAL},
-                {.name = "count", .type = GF_ARG_INTEGER, .token = "MAXLEN", .flags = GF_ARG_OPTIONAL}),
+                {.name = "count", .type = GF_ARG_INTEGER, .token = "MAXLEN", .flags = GF_ARG_OPTIONAL},
+                {.name = "size", .type = GF_ARG_STRING, .token = "MAXSIZE", .flags = GF_ARG_OPTIONAL}),
     },
     {
         .name = "FEED.DROP", .run = feed_drop, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = 2,

@@ -1,5 +1,6 @@
 /* INFO's section about memory. */
 #include "shards/admin/commands/info.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -55,6 +56,17 @@ static void info_scripts(const struct gf_report_core *sum, struct gf_buf *text)
     GF_INFO_ZEROS(text, "used_memory_vm_functions");
 }
 
+static void info_classes(const struct gf_worker *worker, struct gf_buf *text)
+{
+    struct gf_ledger_classes it = gf_ledger_classes(worker);
+
+    gf_info_number(text, "mem_fixed", (uint64_t)gf_at_least(it.fixed, 0));
+    gf_info_number(text, "mem_kept", (uint64_t)it.kept);
+    gf_info_number(text, "mem_evictable", (uint64_t)it.evictable);
+    gf_info_number(text, "mem_queued", (uint64_t)it.queued);
+    gf_info_number(text, "mem_passing", (uint64_t)gf_at_least(it.passing, 0));
+}
+
 void gf_info_memory(const struct gf_report *report, struct gf_buf *text)
 {
     struct gf_report_memory memory = gf_report_memory(report);
@@ -65,6 +77,8 @@ void gf_info_memory(const struct gf_report *report, struct gf_buf *text)
     gf_info_size(text, "maxmemory", report->settings->maxmemory);
     gf_info_option(report, "maxmemory_policy", "maxmemory-policy", text);
     gf_info_number(text, "free_memory", gf_report_free_memory(report));
+    gf_info_number(text, "free_capacity", gf_report_free_capacity(report));
+    info_classes(report->worker, text);
     info_allocator(&memory, text);
     gf_info_gauges(report, "memory", text);
     gf_info_number(text, "lazyfree_pending_objects",

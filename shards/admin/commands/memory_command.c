@@ -131,6 +131,8 @@ static void doctor_write(const struct gf_report *report, struct gf_reply *reply)
     if (limit > 0 && (uint64_t)memory.used > limit - limit / 10 &&
         (!has_cold || report->sum.maxmemory_full_perc > 0))
         gf_buf_add_text(&text, "More than nine tenths of maxmemory are in use.\n");
+    if (report->sum.maxmemory_wait_perc > 50)
+        gf_buf_add_text(&text, "Commands wait for memory most of the time: raise maxmemory.\n");
     if (report->sum.client_recent_max_output_buffer > SMALL_SIZE)
         gf_buf_add_text(&text, "A client reads its answers slowly; see CLIENT LIST, field omem.\n");
     if (text.size == 0)

@@ -413,6 +413,11 @@ uint64_t gf_report_free_memory(const struct gf_report *report)
     return report->settings->maxmemory ? gf_maxmemory_free_size(report->worker) : 0;
 }
 
+uint64_t gf_report_free_capacity(const struct gf_report *report)
+{
+    return report->settings->maxmemory ? gf_ledger_capacity(report->worker) : 0;
+}
+
 void gf_report_await(struct gf_fanout_command *fanout, struct gf_seat_query *query)
 {
     gf_container(fanout, struct report_fanout, fanout)->others = query;

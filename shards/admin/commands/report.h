@@ -7,8 +7,8 @@
 #include "core/buf.h"
 #include "protocol/messages.h"
 #include "shards/admin/commands/gauges.def"
-#include "shards/base/stats/stats.h"
 #include "shards/base/partitions/router.h"
+#include "shards/base/stats/stats.h"
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/services/from_redis/progress.h"
 #include "shards/storage/hints/hints.h"
@@ -93,6 +93,9 @@ void gf_report_await(struct gf_fanout_command *fanout, struct gf_seat_query *que
 
 /* gf_report_free_memory - what keys may still take of maxmemory; 0 without one. */
 uint64_t gf_report_free_memory(const struct gf_report *report);
+
+/* gf_report_free_capacity - the same with the room in cold-size. */
+uint64_t gf_report_free_capacity(const struct gf_report *report);
 
 /* The memory of the node, in bytes; never negative. */
 struct gf_report_memory {

@@ -138,6 +138,8 @@ const struct gf_metric gf_metric_table[] = {
      .help = "1 if no key is evicted at maxmemory."},
     {GAUGE("gofish_memory_full_ratio"), .line = "maxmemory_full_perc", .divisor = 100,
      .help = "Writes are refused at 1. It is 0 while keys can be evicted."},
+    {GAUGE("gofish_memory_wait_ratio"), .line = "maxmemory_wait_perc", .divisor = 100,
+     .help = "The part of the last seconds in which commands waited for memory."},
     {GAUGE("gofish_evicted_idle_seconds"), .line = "evicted_idle_seconds",
      .help = "The mean idle time of the keys that were evicted last."},
     {COUNTER("gofish_evicted_unused_keys_total"), .line = "evicted_unused_keys",

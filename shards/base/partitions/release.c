@@ -8,8 +8,29 @@
 #include "modules/row.h"
 #include "shards/worker.h"
 
+static bool has_word(const struct gf_bytes *words, uint32_t count, const char *word)
+{
+    uint32_t at = 2;
+
+    while (at < count && !gf_bytes_is(words[at], word))
+        at++;
+    return at < count;
+}
+
+static bool has_maxsize(const struct gf_bytes *words, uint32_t count)
+{
+    return has_word(words, count, "MAXSIZE");
+}
+
+static bool has_gap(const struct gf_bytes *words, uint32_t count)
+{
+    return has_word(words, count, "GAP");
+}
+
 /* A row can go once `oldest` has reached it. */
 static const struct gf_novelty novelties[] = {
+    {.name = "feed.create", .version = 4, .applies = has_maxsize},
+    {.name = "xtrim", .version = GF_RELEASE_GAP_VERSION, .applies = has_gap},
     {0},
 };
 

@@ -39,6 +39,12 @@ static const char *feed_option_parse(struct gf_destination *feed, struct gf_byte
         return prefix_add(feed, value);
     if (gf_bytes_is(name, "EVENTS"))
         return classes_parse(value, &feed->classes);
+    feed->has_own_limit = true;
+    if (gf_bytes_is(name, "MAXSIZE"))
+        return value.size > 0 && gf_bytes_parse_memory(value, &feed->size_max) &&
+                       feed->size_max <= INT64_MAX
+                   ? NULL
+                   : "ERR MAXSIZE takes a size such as 100mb, or 0 for no limit";
     if (!gf_bytes_is(name, "MAXLEN"))
         return "ERR syntax error";
     if (!gf_bytes_parse_u64(value, &feed->length_max) || feed->length_max > INT64_MAX)
@@ -224,4 +230,10 @@ uint32_t gf_destinations_covering(const struct gf_destinations *destinations, st
         set |= (uint32_t)gf_destination_has_prefix_of(&destinations->all[index], key) << index;
     }
     return set != 0 && gf_destinations_find_feed(destinations, key) ? 0 : set;
+}
+
+bool gf_destinations_keep(const struct gf_destinations *destinations, struct gf_bytes key)
+{
+    return gf_destinations_find_feed(destinations, key) ||
+           gf_destination_has_prefix_of(&destinations->all[GF_SITE_INDEX], key);
 }

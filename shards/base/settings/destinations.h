@@ -31,6 +31,8 @@ struct gf_destination {
     uint32_t classes; /* enum gf_event_class */
     bool has_values;
     uint64_t length_max; /* 0: no limit */
+    uint64_t size_max;   /* bytes; the same */
+    bool has_own_limit;  /* MAXLEN or MAXSIZE was given: it does not keep to a share of maxmemory */
 
     /* Of the other site. Its prefixes are sorted. */
     uint8_t side; /* of this one: 0 if it has linked first, or else 1 */
@@ -76,6 +78,9 @@ bool gf_destination_has_prefix_of(const struct gf_destination *destination, stru
 /* gf_destinations_find_feed - the feed with this stream; or NULL. */
 const struct gf_destination *gf_destinations_find_feed(const struct gf_destinations *destinations,
                                                        struct gf_bytes stream);
+
+/* gf_destinations_keep - this key of database 0 is never evicted: it is linked, or a stream. */
+bool gf_destinations_keep(const struct gf_destinations *destinations, struct gf_bytes key);
 
 /* gf_destinations_covering - a set. It is empty for the stream of any feed. */
 uint32_t gf_destinations_covering(const struct gf_destinations *destinations, struct gf_bytes key);

@@ -281,6 +281,8 @@ static void slice_store(struct gf_worker *worker, struct arrival *arrival,
     if (arrival->fiber) {
         if (gf_fiber_enter(&arrival->fibers, arrival->fiber))
             arrival->fiber = NULL;
+    } else if (arrival->has_draft && !gf_cold_relieve(worker, &arrival->draft.value)) {
+        delivery->delay_ns = GF_COLD_LOOK_NS;
     } else if (room_find(worker, delivery)) {
         arrival->storing = delivery;
         if (!gf_fiber_start(&arrival->fibers, records_store, arrival, &arrival->fiber))

@@ -3,6 +3,7 @@
 
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/keyspace/stub.h"
 #include "shards/cluster/ownership/move_notes.h"
 #include "shards/cluster/ownership/move_records.h"
 #include "shards/cluster/ownership/parcel.h"
@@ -73,7 +74,7 @@ static bool readiness_visit(void *context, struct gf_object *object)
 {
     struct readiness *it = context;
 
-    it->is_cut |= gf_fetch_is_needed(it->worker, object);
+    it->is_cut |= !gf_object_is_long_stub(object) && gf_fetch_is_needed(it->worker, object);
     it->count += !it->is_cut;
     return !it->is_cut;
 }
@@ -239,7 +240,7 @@ static bool large_send(struct gf_move_keys *keys, struct gf_chain *out)
 {
     const struct gf_move_note *note = keys->tapped;
     struct gf_parcel_place place = place_of(keys, note->keyed.db, note->keyed.key);
-    const struct gf_object *object = object_find(place);
+    const struct gf_object *object = gf_stub_load_long(place.keyspace, object_find(place));
     bool goes_on = object && keys->has_pieces && gf_keyspace_tap(place.keyspace);
     struct gf_chain bytes = {0};
     struct gf_piece piece;

@@ -7,7 +7,9 @@
 #include "modules/keyspace/uses.h"
 #include "modules/registry.h"
 #include "shards/base/placement/wire_format.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/log/draft.h"
+#include "shards/worker.h"
 
 #define VALUE_INSIDE 512 /* bytes of a value that need no allocation */
 
@@ -45,9 +47,10 @@ bool gf_parcel_is_large(const struct gf_worker *worker, const struct gf_parcel_p
 {
     struct gf_value value;
 
-    if (!object || gf_object_is_stub(object) ||
-        !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)))
+    if (!object || !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)))
         return false;
+    if (gf_object_is_stub(object))
+        return gf_object_is_long_stub(object);
     value = gf_value_of(object);
     return gf_draft_is_large(worker, &value, gf_parcel_memory(place, object));
 }
@@ -168,6 +171,7 @@ bool gf_parcel_store_piece(const struct gf_parcel *parcel, const struct gf_parce
     if (!type || !gf_piece_load(type, gf_registry_types(registry)[id]->name, &loader,
                                 parcel->is_last, draft))
         return false;
+    (void)gf_cold_relieve(gf_worker_of(gf_core_here()), &draft->value);
     if (!parcel->is_last)
         return true;
     value = draft->value;

@@ -43,6 +43,7 @@ struct gf_weighing {
     uint32_t index;      /* in gf_worker.owned */
     struct gf_database_set spared;
     uint32_t db;
+    const struct gf_keyspace *keyspace; /* of those two, during a scan */
     uint64_t cursor;
     struct weight sum; /* of that partition, so far */
     bool has_gaps;     /* a command has held one of its keys */
@@ -69,16 +70,21 @@ static uint64_t data_size(const struct gf_worker *worker)
     return size > 0 ? (uint64_t)size : 0;
 }
 
-/* What stays in memory of a key of `size` bytes. */
-static uint64_t resident_size(const struct gf_worker *worker, const struct gf_object *object,
+/* What stays in memory of a key of `size` bytes. A long list or stream keeps its ends. */
+static uint64_t resident_size(const struct gf_weighing *weighing, const struct gf_object *object,
                               uint64_t size)
 {
-    const struct gf_stub_store *store = worker->heap->stubs;
+    const struct gf_stub_store *store = weighing->worker->heap->stubs;
     uint64_t key_size = gf_object_key(object).size;
-    bool may_go = store && size >= key_size + store->size_min && size <= store->size_max &&
-                  !gf_object_goes(object) && gf_object_type(object) != GF_TYPE_REVISIONS;
 
-    return may_go || gf_object_is_stub(object) ? key_size + STUB_SIZE : size;
+    if (gf_object_is_stub(object))
+        return key_size + STUB_SIZE;
+    if (!store || size < key_size + store->size_min ||
+        gf_object_type(object) == GF_TYPE_REVISIONS ||
+        !gf_stub_may_go(weighing->keyspace, object, size))
+        return size;
+    return size > store->size_max && gf_stub_pager_of(store, object) ? store->size_max
+                                                                     : key_size + STUB_SIZE;
 }
 
 /* A command may have paused in the middle of a value that it holds. */
@@ -103,7 +109,7 @@ static bool key_weigh(void *context, struct gf_object *object)
             1 + (int64_t)((samples ? samples : gf_type_steps(type, object)) / ELEMENTS_PER_KEY);
     }
     weighing->sum.size += size;
-    weighing->sum.resident_size += resident_size(worker, object, size);
+    weighing->sum.resident_size += resident_size(weighing, object, size);
     weighing->sum.spared_size += gf_eviction_spares(worker, weighing->db) ? size : 0;
     if (size > weighing->sum.key_size)
         weighing->sum.key_size = size;
@@ -146,7 +152,8 @@ static void step(struct gf_timer *timer)
             gf_timer_start(worker->core, timer, STEP_NS);
             return;
         }
-        if (partition->databases[weighing->db]) {
+        weighing->keyspace = partition->databases[weighing->db];
+        if (weighing->keyspace) {
             weighing->cursor =
                 gf_keyspace_scan_while(partition->databases[weighing->db], weighing->cursor,
                                        STEP_KEYS, 0, key_weigh, weighing);
@@ -217,7 +224,8 @@ uint64_t gf_weighing_size(struct gf_worker *worker, uint16_t id)
     if (!partition)
         return worker->nodes->weighing->weights[id].size;
     for (uint32_t db = 0; db < partition->databases_count; db++) {
-        while (partition->databases[db] &&
+        now.keyspace = partition->databases[db];
+        while (now.keyspace &&
                (now.cursor = gf_keyspace_scan_while(partition->databases[db], now.cursor, STEP_KEYS,
                                                     0, key_weigh, &now)) != 0)
             continue;

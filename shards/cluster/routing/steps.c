@@ -178,7 +178,7 @@ static bool get_step(const struct step *step)
     if (!step->batch->job->request->caller.no_touch)
         (void)gf_keyspace_find_key(place.keyspace, gf_hold_key_of(step->worker, place.key).hash,
                                    place.key, place.now_ms); /* for eviction, it is in use */
-    object = gf_parcel_find(&place);
+    object = gf_stub_load_long(place.keyspace, gf_parcel_find(&place));
     late_key_treat(step, place.key, false, gf_late_keys_after);
     if (object && gf_parcel_memory(&place, object) > GF_COPY_SIZE_MAX)
         return answer_error(step, GF_MSG_COPY_TOO_LARGE);
@@ -238,6 +238,13 @@ bool gf_step_piece(struct gf_batch *batch, struct gf_step_tap *tap, const struct
         return false;
     if (!tap->object && !goes_in_pieces(&step, &place, object))
         return get_step(&step);
+    if (gf_object_is_stub(object)) { /* it has gone back to disk for the values behind it */
+        if (!gf_batch_page_in(batch, (uint32_t)db, words[2]))
+            return answer_error(&step, GF_MSG_OOM);
+        object = gf_stub_load_long(place.keyspace, gf_parcel_find(&place));
+        if (!object)
+            return get_step(&step);
+    }
     piece_answer(&step, tap, &place, object);
     return true;
 }

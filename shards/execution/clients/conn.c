@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/error.h"
+#include "shards/execution/clients/intake.h"
 #include "shards/execution/clients/permit.h"
 #include "shards/worker.h"
 
@@ -178,6 +179,7 @@ void gf_conn_forget(struct gf_conn *conn)
     gf_conn_uncork(conn);
     gf_core_defer_cancel(worker->core, &conn->flush);
     gf_core_defer_cancel(worker->core, &conn->resume);
+    gf_intake_end(conn);
     gf_lobby_remove(conn);
     gf_client_memory_forget(conn);
     count_conn(conn, -1);

@@ -78,34 +78,36 @@ struct gf_conn {
     uint32_t attention;       /* enum gf_attention                                    */
     struct gf_driver *driver; /* its core's, a circuit's, or session.tls; borrowed */
     int handle;
-    bool receiving;     /* recv is in flight                                    */
-    bool sending;       /* `leaving` is on its way: to the disk, to the client  */
-    bool stopping_recv; /* recv was asked to stop                               */
-    bool held;          /* no request may start; gf_conn_release ends it        */
-    bool full;          /* held because too many requests are on other cores    */
-    bool draining;      /* held until `requests` is empty                       */
-    bool in_waitaof;    /* held by WAIT, WAITAOF, FAILOVER, ...                 */
-    bool paused;        /* held by CLIENT PAUSE                                 */
-    bool moving;        /* being handed to another core                         */
-    bool uncorked;      /* `out` has waited long enough                         */
-    bool ended;         /* the client has sent all it will; closes when `in` ran */
-    bool broken;        /* its socket has failed: answers are dropped */
-    bool is_in_doubt;   /* a reply is cut because its write may have happened   */
-    uint32_t pins;      /* fanouts that will come back to it       */
+    bool receiving;      /* recv is in flight                                    */
+    bool sending;        /* `leaving` is on its way: to the disk, to the client  */
+    bool stopping_recv;  /* recv was asked to stop                               */
+    bool held;           /* no request may start; gf_conn_release ends it        */
+    bool full;           /* held because too many requests are on other cores    */
+    bool draining;       /* held until `requests` is empty                       */
+    bool in_waitaof;     /* held by WAIT, WAITAOF, FAILOVER, ...                 */
+    bool paused;         /* held by CLIENT PAUSE                                 */
+    bool moving;         /* being handed to another core                         */
+    bool uncorked;       /* `out` has waited long enough                         */
+    uint8_t still_ticks; /* at which its output was `draining_size` */
+    bool ended;          /* the client has sent all it will; closes when `in` ran */
+    bool broken;         /* its socket has failed: answers are dropped */
+    bool is_in_doubt;    /* a reply is cut because its write may have happened   */
+    uint32_t pins;       /* fanouts that will come back to it       */
     struct gf_session session;
     struct gf_user *limits; /* its user, unless that may do everything; borrowed */
     struct gf_parser parser;
-    struct gf_buf in;        /* bytes of an unfinished request, or of a stopped conn */
-    uint64_t in_since_ns;    /* last progress of the unfinished request, or when the
+    struct gf_intake *intake; /* while a long word arrives; or NULL; owned */
+    struct gf_buf in;         /* bytes of an unfinished request, or of a stopped conn */
+    uint64_t in_since_ns;     /* last progress of the unfinished request, or when the
                                      last answers leave (DRAINING): of those              */
-    size_t draining_size;    /* bytes of output left when they were last looked at   */
-    struct gf_reply reply;   /* writes to `out`                                      */
-    struct gf_chain out;     /* answers not yet handed to a send                     */
-    struct gf_chain leaving; /* answers in the send that is in flight                */
-    uint64_t position;       /* of the log: answers in `out` wait for it (durable.h)   */
-    struct gf_settle settle; /* `leaving` waits for the disk, before it is sent        */
-    uint64_t out_since_ns;   /* since when the output is over its soft limit; 0 = not */
-    struct gf_list requests; /* gf_request.link, in order                            */
+    size_t draining_size;     /* bytes of output left when they were last looked at   */
+    struct gf_reply reply;    /* writes to `out`                                      */
+    struct gf_chain out;      /* answers not yet handed to a send                     */
+    struct gf_chain leaving;  /* answers in the send that is in flight                */
+    uint64_t position;        /* of the log: answers in `out` wait for it (durable.h)   */
+    struct gf_settle settle;  /* `leaving` waits for the disk, before it is sent        */
+    uint64_t out_since_ns;    /* since when the output is over its soft limit; 0 = not */
+    struct gf_list requests;  /* gf_request.link, in order                            */
     struct gf_conn_order order;
     uint32_t requests_count;
     uint32_t batched_count;             /* keys of its commands in batches (batching.h) */

@@ -6,6 +6,8 @@
 #include "shards/worker.h"
 
 #define STALLED_CONNS_PER_TICK 1000 /* connections looked at in one tick */
+#define STILL_TICKS 15u             /* without a byte sent */
+#define HELD_SIZE_MIN (128u << 10)
 
 /* The reply to a bulk write is so for long. Between two corks, it waits for its flush. */
 static bool is_corked(const struct gf_conn *conn)
@@ -29,6 +31,31 @@ static bool is_stalled(struct gf_conn *conn, uint64_t timeout_ns)
         return false;
     }
     return now_ns - conn->in_since_ns > timeout_ns;
+}
+
+static bool has_shared_chunk(const struct gf_chain *chain)
+{
+    const struct gf_chunk *chunk = chain->first;
+
+    while (chunk && !gf_chunk_is_shared(chunk))
+        chunk = chunk->next;
+    return chunk != NULL;
+}
+
+/* Its reply points at a long string from disk, for whose memory other clients wait. */
+static bool holds_others_up(struct gf_conn *conn)
+{
+    size_t size =
+        conn->sending && gf_link_is_free(&conn->settle.link) ? gf_conn_output_size(conn) : 0;
+
+    if (conn->state != GF_CONN_OPEN)
+        return false;
+    conn->still_ticks =
+        size == conn->draining_size ? conn->still_ticks + (conn->still_ticks < STILL_TICKS) : 0;
+    conn->draining_size = size;
+    return size >= HELD_SIZE_MIN && conn->still_ticks == STILL_TICKS &&
+           gf_passing_awaits_replies(conn->worker) &&
+           (has_shared_chunk(&conn->leaving) || has_shared_chunk(&conn->out));
 }
 
 /* For a tunnel, the client's own node decides. */
@@ -57,6 +84,9 @@ void gf_conns_tick(struct gf_worker *worker)
             continue;
         if (half_ns > 0 && is_stalled(conn, half_ns))
             gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "stalled for client-request-timeout");
+        else if (worker->cold && holds_others_up(conn))
+            gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF,
+                            "it reads no more of a large reply, while others wait for memory");
         else if (gf_encryption_is_overdue(conn))
             gf_conn_cut_off(conn, GF_INCIDENT_TLS, "it does not begin its TLS handshake");
         else if (idle_ms > 0 && gf_conn_idle_ms(conn) > idle_ms && may_time_out(conn))

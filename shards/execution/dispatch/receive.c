@@ -9,6 +9,7 @@
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/conn_log.h"
 #include "shards/execution/clients/envelope.h"
+#include "shards/execution/clients/intake.h"
 #include "shards/execution/dispatch/dispatch.h"
 #include "shards/execution/dispatch/handover.h"
 #include "shards/execution/requests/waves.h"
@@ -28,6 +29,7 @@ static void conn_process_in(struct gf_conn *conn)
         return;
     used = gf_dispatch(conn, conn->in.data, conn->in.size);
     if (GF_UNLIKELY(used > GF_CONN_IN_LARGE)) {
+        gf_intake_end(conn);
         gf_maxmemory_arrived(conn->worker, used);
         conn->attention &= ~(uint32_t)GF_ATTENTION_LARGE;
     }
@@ -53,6 +55,10 @@ static void conn_balance(struct gf_conn *conn)
         conn->held || conn->moving || conn->ended || waits || conn->state != GF_CONN_OPEN;
     struct gf_driver *driver = conn->driver;
 
+    if (GF_UNLIKELY(conn->in.size > 0 || conn->intake)) {
+        gf_intake_follow(conn);
+        stopped |= gf_intake_waits(conn);
+    }
     if (conn->receiving && stopped && conn->in.size > GF_CONN_IN_HIGH && !conn->stopping_recv) {
         conn->stopping_recv = true;
         driver->ops->recv_stop(driver, &conn->recv);

@@ -7,7 +7,9 @@
 #include "shards/execution/jobs/job_fiber.h"
 #include "shards/execution/run/slice.h"
 #include "shards/server.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/cold/command.h"
+#include "shards/storage/log/replay_cold.h"
 #include "shards/worker.h"
 
 #define WALK_KEYS 64u
@@ -36,7 +38,7 @@ static bool found_page_in(struct gf_exec *x, struct gf_found_keys *keys)
         while (gf_page_in_is_waiting(&in))
             gf_slice_pause(slice, GF_SLICE_UNTIL_WOKEN);
     }
-    return true;
+    return !in.is_refused;
 }
 
 /* ---- a command that reads all values --------------------------------------------------------- */
@@ -98,10 +100,23 @@ static void values_walk(struct gf_exec *x, struct gf_keyspace *keyspace,
     } while (window.end != 0);
 }
 
+/* ---- blocks on disk -------------------------------------------------------------------------- */
+
+static bool fiber_rest(struct gf_worker *worker, bool in_key)
+{
+    struct gf_slice *slice = worker->slicing.running;
+
+    if (!slice || !slice->may_rest || slice->fiber != worker->core->fiber)
+        return gf_replay_rest(worker, in_key);
+    gf_slice_pause(slice, GF_COLD_LOOK_NS);
+    return true;
+}
+
 void gf_found_values_init(struct gf_worker *worker)
 {
     if (!worker->cold)
         return;
     worker->heap->stubs->page_in = found_page_in;
     worker->heap->stubs->walk = values_walk;
+    gf_cold_set_rest(worker, fiber_rest);
 }

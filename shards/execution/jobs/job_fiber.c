@@ -35,6 +35,7 @@ static void fiber_left(struct gf_slice *slice)
             return;
         fiber_enter(slice, slice->end_ns);
     }
+    gf_passing_release(slice->worker, &slice->page_ins.reservation);
     slice->ended(slice);
 }
 
@@ -82,7 +83,8 @@ static void page_in_fetched(struct gf_fetch *fetch)
 
 struct gf_page_in gf_slice_page_in(struct gf_worker *worker, struct gf_slice *slice)
 {
-    return (struct gf_page_in){.worker = worker, .slice = slice, .fetch.done = page_in_fetched};
+    return (struct gf_page_in){
+        .worker = worker, .slice = slice, .share = &slice->page_ins, .fetch.done = page_in_fetched};
 }
 
 /* ---- long jobs ------------------------------------------------------------------------------- */

@@ -109,8 +109,10 @@ static bool values_find(struct row_job *job)
     /* The other rows of a write have run. Those of a read are taken to need as much as this one. */
     in->must_run = request->row.is_in_exec && gf_request_writes(request);
     keys_add(request, in);
-    return (others_count > 0 && gf_request_writes(request)) ||
-           gf_page_in_fits(in, in->size * others_count);
+    if (others_count == 0 || !gf_request_writes(request))
+        return gf_page_in_fits(in, in->size * others_count);
+    in->must_run = true;
+    return true;
 }
 
 static void values_await(struct row_job *job)
@@ -158,7 +160,7 @@ static void job_main(void *context)
 
     if (job->is_cold)
         values_await(job);
-    if (!only_pages_in(job))
+    if (!only_pages_in(job) && !job->in.is_refused)
         command_run(job, &job->slice);
 }
 
@@ -185,6 +187,8 @@ static bool job_end(struct row_job *job)
     bool has_run = !only_pages_in(job);
 
     gf_slice_set_long(&job->slice, false);
+    if (job->in.is_refused)
+        return job_refuse(job);
     if (job->run.wait)
         worker->waiting.stand_in->ran_in_slices(worker, request);
     gf_embargo_logged(worker, &job->slice);

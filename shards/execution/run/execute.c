@@ -12,6 +12,7 @@
 #include "modules/strict.h"
 #include "modules/trait.h"
 #include "shards/base/placement/local_map.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/base/stats/stats.h"
 #include "shards/base/stats/timing.h"
 #include "shards/base/stats/usage.h"
@@ -43,8 +44,16 @@ bool gf_may_drop_indexes(const struct gf_worker *worker, const struct gf_command
     return (command->traits & GF_FLUSHES) && worker->settings.search_indexes[0];
 }
 
+static inline void written_add(struct gf_worker *worker, size_t size)
+{
+    _Atomic uint64_t *written = &worker->maxmemory.ledger.written_size;
+
+    gf_figure_store(written, gf_figure_load(written) + size);
+}
+
 bool gf_worker_has_room(struct gf_worker *worker, size_t size)
 {
+    written_add(worker, size);
     return !over_memory(worker, size) || gf_maxmemory_admits(worker, size);
 }
 
@@ -80,6 +89,7 @@ static inline bool run_lacks_room(struct gf_worker *worker, const struct gf_run 
         run->part || run->admitted)
         return false;
     size = gf_words_size(run->words, run->words_count);
+    written_add(worker, size);
     return over_memory(worker, size) && !run_make_room(worker, size) && !run_merges_removal(run);
 }
 
@@ -144,7 +154,9 @@ static void run_alone(struct gf_worker *worker, struct gf_run *run, struct gf_ex
 
         x->in_script = run->in_script;
         gf_slice_begin_run(worker, run, x);
+        run->slice->may_rest = true;
         run->command->run(x);
+        run->slice->may_rest = false;
         run->duration_ns = gf_slice_duration_ns(worker, run->slice) - before_ns;
         if (!x->postponed && !run->part)
             gf_timing_book(worker, run->command, run->duration_ns);
@@ -361,6 +373,13 @@ static __attribute__((noinline)) void ran_on_all_keys(struct gf_worker *worker,
                         (unsigned long long)run->caller.client, run->caller.db, run->command->name);
 }
 
+/* It is postponed, or else asks for that as soon as it has something to do. */
+static bool run_must_pause(const struct gf_run *run, struct gf_exec *x)
+{
+    x->at_once = 0;
+    return run->may_fetch && gf_command_has_one_key(run->command);
+}
+
 static __attribute__((noinline)) bool run_is_cold(struct gf_worker *worker,
                                                   const struct gf_run *run, struct gf_exec *x)
 {
@@ -375,17 +394,27 @@ static __attribute__((noinline)) bool run_is_cold(struct gf_worker *worker,
         return false;
     if (GF_UNLIKELY(worker->settings.cold_eager) && !run->admitted && !run->slice)
         gf_cold_command_spill(worker, command);
-    if (!run->may_fetch)
-        return false;
     if (gf_command_has_one_key(run->command)) {
         object =
             gf_keyspace_peek_key(keyspace, run->key_hash, run->words[run->command->key_first], 0);
-        if (!object || !gf_object_is_stub(object))
+        if (run->command->flags & GF_GROWS)
+            gf_cold_command_note(worker, command,
+                                 (struct gf_large_key){.hash = run->key_hash,
+                                                       .partition = (uint16_t)run->partition,
+                                                       .db = (uint16_t)run->caller.db},
+                                 object);
+        if (!object || run->slice)
             return false;
-    } else if (!run->caller.no_touch && gf_cold_command_locate(worker, command, x)) {
-        return false;
+        if (gf_cold_object_may_wait(worker, run->command, object))
+            return run_must_pause(run, x);
+        return run->may_fetch && gf_object_is_stub(object) &&
+               gf_cold_command_would_block(worker, command);
     }
-    return gf_cold_command_would_block(worker, command);
+    if (!run->slice && gf_cold_command_may_wait(worker, command))
+        return run_must_pause(run, x);
+    return run->may_fetch &&
+           (run->caller.no_touch || !gf_cold_command_locate(worker, command, x)) &&
+           gf_cold_command_would_block(worker, command);
 }
 
 /* What a command over all keys, or with a cursor, may walk. A transaction has the partitions of all

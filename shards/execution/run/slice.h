@@ -32,6 +32,7 @@
 #include "shards/base/partitions/moment.h"
 #include "shards/base/partitions/untouched.h"
 #include "shards/base/stats/timing.h"
+#include "shards/storage/cold/page_in.h"
 #include "shards/storage/log/draft.h"
 
 struct gf_command;
@@ -60,6 +61,9 @@ struct gf_slice {
     uint64_t duration_ns;       /* of those before                                  */
     struct gf_draft *drafts;    /* that the command has logged; owned               */
     bool must_run;              /* as in gf_page_in, for the keys that it finds     */
+
+    bool may_rest; /* that command runs, and may pause for the disk anywhere */
+    struct gf_page_in_share page_ins;
 
     struct gf_fiber *fiber;
     void (*action)(struct gf_slice *slice);

@@ -57,7 +57,8 @@ static void page_in_add_held(struct gf_page_in *in, uint32_t db)
         (void)gf_page_in_trim(in, size);
 }
 
-static void page_in_run(struct gf_page_in *in)
+/* Returns false: it was refused. */
+static bool page_in_run(struct gf_page_in *in)
 {
     struct gf_batch *batch = batch_of(in);
 
@@ -67,6 +68,7 @@ static void page_in_run(struct gf_page_in *in)
         while (gf_page_in_is_waiting(in))
             gf_hold_wait(&batch->hold);
     }
+    return !in->is_refused;
 }
 
 /* A hold that only reads shares its keys with other readers, so it cannot let their values go. */
@@ -91,6 +93,7 @@ static void values_let_go(struct gf_batch *batch)
     batch->kept_size = 0;
     gf_job_queue_resign(batch);
     gf_hold_offer(hold);
+    gf_passing_release(hold->worker, &hold->slice.page_ins.reservation);
 }
 
 enum gf_txn_verdict gf_job_page_in(struct gf_batch *batch)
@@ -100,6 +103,7 @@ enum gf_txn_verdict gf_job_page_in(struct gf_batch *batch)
     struct gf_page_in in = page_in_of(batch);
 
     batch->cold_size = batch->kept_size = 0;
+    gf_passing_release(in.worker, &in.share->reservation);
     if (job->is_over_nodes) /* its participants have the keys */
         return GF_TXN_GO;
     if (job->transaction) {
@@ -113,11 +117,10 @@ enum gf_txn_verdict gf_job_page_in(struct gf_batch *batch)
     in.must_run = false;
     if (batch->has_company && gf_page_in_trim(&in, 0))
         return GF_TXN_RESTART;
-    if (page_in_fits(&in))
-        page_in_run(&in);
-    else if (!gf_cold_is_copying(in.worker, job->script.read_only ? 0 : GF_WRITE))
-        return GF_TXN_NO_MEMORY; /* if it must run, each of its calls reads for itself */
-    return GF_TXN_GO;
+    if ((page_in_fits(&in) && page_in_run(&in)) ||
+        gf_cold_is_copying(in.worker, job->script.read_only ? 0 : GF_WRITE))
+        return GF_TXN_GO; /* if it must run, each of its calls reads for itself */
+    return GF_TXN_NO_MEMORY;
 }
 
 /* On a participant, a write or a script's call may be the second half of a transaction. */
@@ -128,12 +131,30 @@ static bool must_run(const struct gf_batch *batch, const struct gf_call *call)
     return !batch->hold.txn.terms.reads && (call->in_script || (call->command->flags & GF_WRITE));
 }
 
+/* A script's changes wait in memory for its commit, with a copy of each value that has changed its
+ * partition. That is passing memory, which must not grow with the data on disk. */
+static bool script_has_staged_enough(struct gf_batch *batch, const struct gf_call *call)
+{
+    struct gf_worker *worker = batch->hold.worker;
+    uint64_t size = 0;
+
+    if (!batch->run || !(call->command->flags & GF_WRITE) ||
+        gf_command_has_one_key(call->command) || gf_command_is_sum(call->command) ||
+        gf_cold_is_copying(worker, GF_WRITE))
+        return false;
+    for (const struct gf_staged_entry *it = batch->hold.txn.terms.joint.staged; it; it = it->next)
+        size += it->entry.size;
+    return size > gf_page_in_limit(worker, false);
+}
+
 bool gf_call_page_in(struct gf_batch *batch, const struct gf_call *call)
 {
     const struct gf_command *command = call->command;
     bool is_split_write = (command->flags & GF_WRITE) && gf_command_is_sum(command);
     struct gf_page_in in = page_in_of(batch);
 
+    if (script_has_staged_enough(batch, call))
+        return false;
     values_let_go(batch);
     in.must_run = must_run(batch, call);
     batch->hold.slice.must_run = in.must_run && call->in_script;
@@ -144,8 +165,8 @@ bool gf_call_page_in(struct gf_batch *batch, const struct gf_call *call)
     if (command->finds_more && command->finds_more(call->words, call->words_count))
         batch->kept_size = KEPT_SIZE_MAX; /* it will read for itself */
     page_in_add_held(&in, call->caller.db);
-    page_in_run(&in);
-    return true;
+    in.must_run |= is_split_write || must_run(batch, call);
+    return page_in_run(&in);
 }
 
 bool gf_batch_page_in(struct gf_batch *batch, uint32_t db, struct gf_bytes key)
@@ -158,6 +179,6 @@ bool gf_batch_page_in(struct gf_batch *batch, uint32_t db, struct gf_bytes key)
         return false;
     batch->kept_size += in.size;
     page_in_add_held(&in, db);
-    page_in_run(&in);
-    return true;
+    in.must_run |= !batch->hold.txn.terms.reads;
+    return page_in_run(&in);
 }

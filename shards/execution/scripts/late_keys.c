@@ -50,6 +50,9 @@ static bool fields_backdate(const struct gf_hold *hold, const struct late_key *k
 
     if (!object || gf_object_type(object) != GF_TYPE_HASH || !gf_object_goes(object))
         return false;
+    purge.object = gf_stub_load_due(keyspace, key->hash, object, key->since_ms);
+    if (!purge.object)
+        return true;
     gf_hash_backdate_fields(&purge, hold->slice.now_ms);
     gf_object_access_rewind(&key->partition->context, purge.object, hold->slice.now_ms,
                             key->since_ms);

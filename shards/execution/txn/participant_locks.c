@@ -389,6 +389,8 @@ void gf_participant_release(struct gf_worker *worker, struct gf_participant *p)
         gf_heap_unpin(worker->heap);
     if (p->offer || gf_cold_is_held_up(worker))
         gf_cold_search_again(worker);
+    if (worker->cold)
+        gf_cold_keys_released(worker);
     p->offer = NULL;
     if (p->has_taken)
         partitions_return(worker, p, 0);

@@ -149,13 +149,22 @@ void gf_courier_step(struct gf_courier *courier)
 void gf_courier_sleep(struct gf_courier *courier, uint64_t duration_ns)
 {
     struct gf_core *core = courier->worker->core;
-    uint64_t end_ns = core->now_ns + duration_ns;
 
+    courier->rest_end_ns = core->now_ns + duration_ns;
     gf_timer_start(core, &courier->rest, duration_ns);
     do
         gf_routines_wait(routines_of(courier));
-    while (core->now_ns < end_ns && gf_courier_goes_on(courier));
+    while (core->now_ns < courier->rest_end_ns && gf_courier_goes_on(courier));
     gf_timer_stop(core, &courier->rest);
+}
+
+void gf_courier_hurry(struct gf_courier *courier)
+{
+    if (!gf_routine_runs(&courier->routine) || gf_timer_is_idle(&courier->rest) ||
+        courier->failing_ns != 0 || courier->rest_end_ns == 0)
+        return;
+    courier->rest_end_ns = 0;
+    gf_timer_start(courier->worker->core, &courier->rest, 0);
 }
 
 static void error_publish(struct gf_courier *courier)

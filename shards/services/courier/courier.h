@@ -24,6 +24,7 @@ struct gf_courier {
     bool (*is_wanted)(const struct gf_courier *courier); /* of one that serves a client; or NULL */
     struct gf_timer *ended; /* fires after its end, and may free it; or NULL */
     struct gf_timer rest;
+    uint64_t rest_end_ns;
     uint64_t busy_ns;    /* when it last had work */
     uint64_t failing_ns; /* since when its rounds fail; or 0 */
     bool has_warned;
@@ -68,6 +69,9 @@ bool gf_courier_fail(struct gf_courier *courier, const char *format, ...)
 /* gf_courier_step - now and then in a long loop. */
 void gf_courier_step(struct gf_courier *courier);
 void gf_courier_sleep(struct gf_courier *courier, uint64_t duration_ns);
+
+/* gf_courier_hurry - from outside: ends its sleep, unless its rounds fail. */
+void gf_courier_hurry(struct gf_courier *courier);
 
 enum gf_courier_load { GF_COURIER_IDLE, GF_COURIER_BUSY, GF_COURIER_BEHIND };
 

@@ -42,6 +42,12 @@ void gf_couriers_tick(struct gf_worker *worker)
         gf_routines_wake(&couriers->routines);
 }
 
+void gf_couriers_hurry(struct gf_worker *worker)
+{
+    for (uint32_t rest = gf_hints_defined(worker) & GF_ALL_FEEDS; rest != 0;)
+        gf_courier_hurry(&worker->couriers->carriers[gf_destinations_pop(&rest)]);
+}
+
 void gf_couriers_leave(struct gf_worker *worker)
 {
     worker->couriers->has_left = true;

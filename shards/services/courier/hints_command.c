@@ -4,11 +4,14 @@
 #include "modules/command/command.h"
 #include "protocol/reply_budget.h"
 #include "shards/cluster/transport/resp.h"
+#include "shards/execution/run/execute.h"
 #include "shards/services/courier/site_steps.h"
 #include "shards/services/courier/sweeper.h"
 #include "shards/storage/hints/departure.h"
 #include "shards/storage/hints/feed_hint.h"
 #include "shards/storage/hints/feed_stream.h"
+#include "shards/storage/hints/survey.h"
+#include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
 
 #define READ_STEP 8u           /* records, of which each may have a megabyte */
@@ -78,7 +81,7 @@ static bool entries_add(struct gf_exec *x, struct gf_key_edit *stream,
 
         if (!gf_feed_record_parse(gf_args_next(x->args), &record) || record.number != feed->number)
             continue;
-        if (!gf_feed_stream_add(stream, feed, key, &record)) {
+        if (!gf_feed_stream_add(stream, key, &record)) {
             gf_reply_raw(x->reply, gf_buf_bytes(&stream->reply), 1);
             return false;
         }
@@ -115,10 +118,18 @@ static void records_deliver(struct gf_exec *x, struct gf_key_edit *stream)
         gf_reply_error_text(x->reply, "TRYAGAIN the stream's node does not know this feed");
         return;
     }
+    if (gf_feed_stream_grows_unshared(stream, feed) &&
+        !gf_worker_has_room(stream->cause.worker, 0) &&
+        !gf_eviction_has_keys(stream->cause.worker)) {
+        gf_reply_error(x->reply, GF_MSG_OOM);
+        return;
+    }
     current = gf_feed_stream_receipt(stream, partition);
     if (!gf_bytes_equal(gf_text_head(current, GF_FEED_TOKEN_SIZE), token)) {
         gf_reply_bulk(x->reply, current);
     } else if (entries_add(x, stream, feed)) {
+        gf_feed_stream_trim(stream, feed);
+        gf_survey_stream(stream, (uint32_t)(feed - stream->cause.worker->destinations->all));
         gf_feed_stream_set_receipt(stream, partition, receipt);
         gf_reply_bulk(x->reply, receipt);
     }

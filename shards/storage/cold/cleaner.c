@@ -4,8 +4,10 @@
  *         await read(window)
  *         for each record in it: if its key's stub has this place, await room; append; repoint
  *
- * A record whose key is locked stays, and the segment's turn comes again later. If that has used up
- * all free segments, values go to memory instead, so cleaning never gets stuck.
+ * A record whose key is locked stays. While free segments are scarce, the cleaner goes over the
+ * same segment again after a moment; otherwise its turn comes again later. If that has used up all
+ * free segments, the values of one segment a tick go to memory instead, so cleaning never gets
+ * stuck.
  *
  * Failure: what cannot be read or is damaged stays where it is. A command that needs it finds out.
  *
@@ -23,6 +25,9 @@
 #define WINDOW_SIZE (256u << 10)
 #define STEP_RECORDS 256u
 #define DAMAGED_TICKS 600u
+#define FREE_SCARCE 3u /* segments */
+#define REPEATS_MAX 4u
+#define REPEAT_NS 1000000u
 
 /* Needs the lock. NULL: none is worth it. */
 static struct gf_cold_segment *segment_choose(const struct gf_cold *cold)
@@ -39,6 +44,11 @@ static struct gf_cold_segment *segment_choose(const struct gf_cold *cold)
             best = it;
     }
     return best;
+}
+
+static uint64_t segment_offset(const struct gf_cold *cold)
+{
+    return (uint64_t)(cold->cleaner.segment - cold->file.segments) * cold->file.segment_size;
 }
 
 bool gf_cleaner_start(struct gf_cold *cold)
@@ -59,7 +69,8 @@ bool gf_cleaner_start(struct gf_cold *cold)
     gf_cold_file_unlock(file);
     if (!cleaner->segment)
         return false;
-    cleaner->offset = (uint64_t)(cleaner->segment - file->segments) * file->segment_size;
+    cleaner->repeats = 0;
+    cleaner->offset = segment_offset(cold);
     cleaner->end = cleaner->offset + cleaner->segment->end;
     gf_cold_poke(cold);
     return true;
@@ -81,6 +92,35 @@ static void cleaner_end(struct gf_cold *cold)
     cleaner->segment = NULL;
     gf_cold_file_unpin(&cold->file, gf_cold_place(cleaner->end - GF_FILE_BLOCK, 0));
     gf_cold_poke(cold);
+}
+
+static void repeat_fired(struct gf_timer *timer)
+{
+    struct gf_cold *cold = gf_container(timer, struct gf_cold, cleaner.repeat);
+
+    gf_cold_file_lock(&cold->file);
+    if (cold->cleaner.segment->live_size > 0)
+        cold->cleaner.offset = segment_offset(cold);
+    gf_cold_file_unlock(&cold->file);
+    gf_cold_poke(cold);
+}
+
+/* At the segment's end. Pins may be those of guests, whose stubs come back. */
+static bool repeat_begin(struct gf_cold *cold)
+{
+    struct gf_cleaner *cleaner = &cold->cleaner;
+    bool repeats;
+
+    gf_cold_file_lock(&cold->file);
+    repeats = (cleaner->segment->live_size > 0 || cleaner->segment->pins > 1) &&
+              cold->file.free_count <= FREE_SCARCE;
+    gf_cold_file_unlock(&cold->file);
+    if (!repeats || cleaner->repeats == REPEATS_MAX || cleaner->segment->rest_ticks > cold->ticks)
+        return false;
+    window_drop(cleaner);
+    cleaner->repeat.fired = repeat_fired;
+    gf_timer_start(cold->worker->core, &cleaner->repeat, REPEAT_NS << cleaner->repeats++);
+    return true;
 }
 
 /* The next record is looked for at `offset`. */
@@ -127,31 +167,45 @@ static const char *window_get(struct gf_cold *cold, uint64_t size)
     return NULL;
 }
 
+/* The stub that points to the place, and its keyspace; NULL: none does that may be touched now. */
+static struct gf_object *stub_find(const struct gf_cold *cold, uint64_t place,
+                                   struct gf_cold_key key, struct gf_keyspace **ret_keyspace)
+{
+    for (uint32_t form = 0; key.is_free && form < GF_COLD_FORMS; form++) {
+        struct gf_keyspace *const *databases = gf_cold_databases(cold->worker, key.partition, form);
+
+        for (uint32_t i = 0; databases && i < cold->databases.count; i++) {
+            struct gf_keyspace *keyspace = databases[cold->databases.numbers[i]];
+            struct gf_object *stub = keyspace ? gf_stub_find(keyspace, key.hash) : NULL;
+
+            if (stub && gf_stub_place(stub) == place) {
+                *ret_keyspace = keyspace;
+                return stub;
+            }
+        }
+    }
+    return NULL;
+}
+
 static void record_rescue(struct gf_cold *cold, uint64_t place, struct gf_cold_record record,
                           bool has_room)
 {
     struct gf_cold_key key = gf_cold_key_of(cold->worker, record.key);
+    struct gf_keyspace *keyspace;
+    struct gf_object *stub = stub_find(cold, place, key, &keyspace);
+    struct gf_value value;
 
-    for (uint32_t i = 0; key.is_free && i < cold->keyspaces_used; i++) {
-        struct gf_keyspace *keyspace = gf_cold_keyspace(cold->worker, key.partition, i);
-        struct gf_object *stub =
-            keyspace ? gf_keyspace_peek_key(keyspace, key.hash, record.key, 0) : NULL;
-        struct gf_value value;
-
-        if (!stub || !gf_object_is_stub(stub) || gf_stub_place(stub) != place)
-            continue;
-        if (has_room) {
-            gf_stub_move(keyspace, stub, gf_cold_file_append(&cold->file, record));
-            cold->counts.cleaned_size += gf_stub_place_size(place);
-        } else if (gf_payload_read(gf_keyspace_context_of(keyspace), record.payload, NULL,
-                                   &value)) {
-            (void)gf_stub_fill(keyspace, key.hash, stub, &value);
-        }
-        return;
+    if (stub && has_room) {
+        gf_stub_move(keyspace, stub, gf_cold_file_append(&cold->file, record));
+        cold->counts.cleaned_size += gf_stub_place_size(place);
+    } else if (stub &&
+               gf_payload_read(gf_keyspace_context_of(keyspace), record.payload, NULL, &value)) {
+        (void)gf_stub_fill(keyspace, key.hash, stub, &value);
+        cold->cleaner.filled_size += gf_stub_place_size(place);
     }
 }
 
-/* false: it waits for a read or a write. */
+/* false: it waits for a read, a write or the tick. */
 static bool record_clean(struct gf_cold *cold)
 {
     struct gf_cleaner *cleaner = &cold->cleaner;
@@ -161,7 +215,8 @@ static bool record_clean(struct gf_cold *cold)
     uint64_t place;
     uint32_t size;
 
-    if (!data || room == GF_COLD_WRITING || room == GF_COLD_FAILED)
+    if (!data || room == GF_COLD_WRITING || room == GF_COLD_FAILED ||
+        (room == GF_COLD_NO_SEGMENT && cleaner->filled_size >= cold->file.segment_size))
         return false;
     size = gf_cold_record_size(data);
     if (size == 0 && cleaner->offset % GF_FILE_BLOCK != 0) {
@@ -177,10 +232,12 @@ static bool record_clean(struct gf_cold *cold)
         return false;
     place = gf_cold_place(cleaner->offset, size);
     cleaner->offset += gf_cold_round_up(size, GF_COLD_HEADER_SIZE);
-    if (gf_cold_file_parse(&cold->file, place, data, &record))
-        record_rescue(cold, place, record, room == GF_COLD_ROOM);
-    else
+    if (!gf_cold_file_parse(&cold->file, place, data, &record))
         damage_skip(cold, GF_ECORRUPT, cleaner->offset);
+    else if (!record.is_extent)
+        record_rescue(cold, place, record, room == GF_COLD_ROOM);
+    else if (room == GF_COLD_ROOM)
+        gf_extent_rescue(cold, place, record);
     return true;
 }
 
@@ -188,11 +245,12 @@ void gf_cleaner_step(struct gf_cold *cold)
 {
     struct gf_cleaner *cleaner = &cold->cleaner;
 
-    if (cleaner->is_reading || !gf_cleaner_start(cold))
+    if (cleaner->is_reading || !gf_timer_is_idle(&cleaner->repeat) || !gf_cleaner_start(cold))
         return;
     for (uint32_t i = 0; i < STEP_RECORDS; i++) {
         if (cleaner->offset == cleaner->end) {
-            cleaner_end(cold);
+            if (!repeat_begin(cold))
+                cleaner_end(cold);
             return;
         }
         if (!record_clean(cold))

@@ -6,7 +6,9 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/hashes/hashes.h"
 #include "modules/keyspace/heap.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/storage/cold/state.h"
 #include "shards/storage/memory/background.h"
@@ -14,35 +16,48 @@
 
 #define FILE_SIZE_MIN (1u << 20)
 #define VALUE_SIZE_MIN 128u /* a smaller one is not worth a read */
-#define STUB_SIZE 26u       /* beside its name, with its share of the table */
 #define RETRY_TICKS 10u
 #define SPACE_TRIES 40u /* two seconds in all */
 #define SPACE_REST_NS 50000000u
 
-/* The forms of a partition: served, followed, and arriving from another node. */
-struct gf_keyspace *gf_cold_keyspace(const struct gf_worker *worker, uint16_t partition,
-                                     uint32_t index)
+struct gf_keyspace *const *gf_cold_databases(const struct gf_worker *worker, uint16_t partition,
+                                             uint32_t form)
 {
     struct gf_keyspace *const *const *arriving = worker->background->included;
-    const struct gf_partition *followed, *offered = NULL;
-    uint32_t db = index / GF_COLD_FORMS;
+    const struct gf_partition *it;
 
     if (worker->server->router.owners[partition] != worker->core->id)
         return NULL;
-    if (index % GF_COLD_FORMS <= 1)
-        offered = gf_cold_offered(worker, partition, index % GF_COLD_FORMS == 0);
-    if (offered)
-        return offered->databases[db];
+    it = form <= 1 ? gf_cold_offered(worker, partition, form == 0) : NULL;
+    if (it)
+        return it->databases;
     if (!gf_locks_let_tidy(&worker->locks, partition) ||
         worker->partitions[partition]->owner != worker->core->id)
         return NULL;
-    if (index % GF_COLD_FORMS == 0)
-        return worker->partitions[partition]->databases[db];
-    if (index % GF_COLD_FORMS == 1) {
-        followed = worker->memory_hooks->followed(worker, partition);
-        return followed ? followed->databases[db] : NULL;
+    if (form > 1)
+        return arriving ? arriving[partition] : NULL;
+    it = form == 0 ? worker->partitions[partition]
+                   : worker->memory_hooks->followed(worker, partition);
+    return it ? it->databases : NULL;
+}
+
+uint32_t gf_cold_database_of(const struct gf_worker *worker, uint16_t partition,
+                             const struct gf_keyspace *keyspace)
+{
+    for (uint32_t form = 0; form < GF_COLD_FORMS; form++) {
+        struct gf_keyspace *const *databases = gf_cold_databases(worker, partition, form);
+
+        for (uint32_t db = 0; databases && db < worker->settings.databases; db++) {
+            if (databases[db] == keyspace)
+                return db;
+        }
     }
-    return arriving && arriving[partition] ? arriving[partition][db] : NULL;
+    return UINT32_MAX;
+}
+
+struct gf_cold *gf_cold_here(void)
+{
+    return gf_worker_of(gf_core_here())->cold;
 }
 
 struct gf_cold_key gf_cold_key_of(const struct gf_worker *worker, struct gf_bytes key)
@@ -70,6 +85,7 @@ static void cold_work_done(struct gf_op *op, int result)
         return;
     (void)gf_cold_guests_leave(cold);
     gf_cleaner_step(cold);
+    (void)gf_long_value_write(cold);
     gf_warming_step(cold);
     if (cold->worker->settings.cold_eager && cold->file.writing_count == 0)
         gf_cold_file_flush(&cold->file);
@@ -92,8 +108,9 @@ void gf_cold_tick(struct gf_worker *worker)
         return;
     if (++cold->ticks % RETRY_TICKS == 0)
         gf_cold_file_retry(&cold->file);
-    cold->cleaner.idle_live_size = 0;
+    cold->cleaner.idle_live_size = cold->cleaner.filled_size = 0;
     cold->warming.spent_size = 0;
+    gf_extent_cache_tick(cold);
     gf_spill_tick(cold);
     gf_cold_poke(cold);
 }
@@ -110,7 +127,7 @@ bool gf_cold_room_is_coming(struct gf_worker *worker)
 
     if (!worker->maxmemory.has_garbage)
         return gf_pressure_may_spill(worker);
-    spill = gf_cold_spill(worker);
+    spill = gf_cold_spill(worker, 0);
     /* A search that is held up may wait for the caller's own locks. */
     return spill == GF_SPILL_DONE || (spill == GF_SPILL_BUSY && worker->maxmemory.may_spill);
 }
@@ -140,9 +157,9 @@ struct gf_cold_figures gf_cold_figures_of(const struct gf_worker *worker)
         return figures;
     gf_cold_file_lock(&cold->file);
     figures = cold->counts;
-    figures.keys = cold->file.stubs_count;
     gf_cold_file_unlock(&cold->file);
-    figures.keys_size = atomic_load(&cold->file.store.keys_size) + figures.keys * STUB_SIZE;
+    figures.keys = atomic_load(&cold->file.store.keys_count);
+    figures.keys_size = gf_stubs_size(&cold->file.store);
     figures.file_size = gf_cold_file_size(&cold->file);
     figures.live_size = gf_cold_live_size(worker);
     figures.writes = cold->file.writes;
@@ -233,15 +250,21 @@ int gf_cold_open(struct gf_worker *worker, char *why, size_t why_size)
         return error;
     }
     cold->file.store.size_min = settings->cold_eager ? 0 : VALUE_SIZE_MIN;
+    cold->file.store.deadlines_of = gf_hash_deadlines;
+    cold->file.store.warm = gf_warming_add_stub;
     cold->work.done = cold_work_done;
     cold->fetched.never_shrinks = true;
     gf_list_init(&cold->queues[0]);
     gf_list_init(&cold->queues[1]);
+    gf_list_init(&cold->complete);
     gf_list_init(&cold->offers);
     gf_cold_load_init(cold);
+    gf_extents_init(cold);
+    gf_long_values_init(cold);
     worker->cold = cold;
     worker->heap->stubs = &cold->file.store;
     atomic_store(&worker->maxmemory.may_spill, true);
+    atomic_store(&worker->maxmemory.ledger.file_full_size, gf_cold_room_size(worker));
     return GF_OK;
 }
 
@@ -268,13 +291,17 @@ void gf_cold_close(struct gf_worker *worker)
     GF_ASSERT(gf_cold_is_quiet(worker));
     GF_ASSERT(!cold->rewrite.reads);
     gf_warming_deinit(&cold->warming);
+    gf_timer_stop(worker->core, &cold->cleaner.repeat);
     gf_core_defer_cancel(worker->core, &cold->work);
+    gf_core_defer_cancel(worker->core, &cold->completing);
     gf_cold_load_deinit(cold);
+    gf_long_values_deinit(cold);
+    gf_extents_close(cold);
     gf_cold_file_close(&cold->file);
     gf_buf_deinit(&cold->payload);
     gf_free(GF_MEMORY_BUFFERS, cold->cleaner.read.data);
     gf_name_table_deinit(&cold->fetched);
-    gf_free(GF_MEMORY_OTHER, cold);
+    gf_extents_leave(cold);
     worker->heap->stubs = NULL;
     worker->cold = NULL;
 }

@@ -13,6 +13,7 @@ struct gf_driver;
 struct gf_fetch;
 struct gf_keyspace;
 struct gf_settings;
+struct gf_value;
 struct gf_worker;
 
 struct gf_cold_figures {
@@ -50,10 +51,14 @@ void gf_cold_close(struct gf_worker *worker);
 void gf_cold_tick(struct gf_worker *worker);
 
 /* gf_cold_spill - gf_memory_hooks.spill. Objects of keys that are not locked may move. */
-enum gf_spill gf_cold_spill(struct gf_worker *worker);
+enum gf_spill gf_cold_spill(struct gf_worker *worker, uint64_t coldness_ms);
 
 /* gf_cold_loaded_size - bytes of data that this core has read from its disk so far. */
 int64_t gf_cold_loaded_size(const struct gf_worker *worker);
+
+/* gf_cold_keys_released - a transaction has given keys back: the values that it has loaded may go.
+ * Only with gf_worker.cold. */
+void gf_cold_keys_released(struct gf_worker *worker);
 
 /* gf_cold_keep_guests - meanwhile no value that is in memory comes to need a read: those that go
  * out are still in the write buffer. */
@@ -70,6 +75,14 @@ struct gf_fetch *gf_cold_rewrite_fetch(const struct gf_worker *worker);
 
 /* gf_cold_spill_key - for cold-eager: this value goes out now, if it is this core's and free. */
 void gf_cold_spill_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key);
+
+/* gf_cold_relieve - gf_extent_store.relieve for a value that arrives in pieces. false: the disk
+ * is behind, and the next piece should wait. */
+bool gf_cold_relieve(struct gf_worker *worker, const struct gf_value *draft);
+
+/* gf_cold_set_rest - how a fiber of this core waits a moment for the disk. false: it cannot. */
+void gf_cold_set_rest(struct gf_worker *worker,
+                      bool (*rest)(struct gf_worker *worker, bool in_key));
 
 /* gf_cold_live_size - bytes of data that this core has on disk. */
 uint64_t gf_cold_live_size(const struct gf_worker *worker);

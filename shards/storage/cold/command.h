@@ -3,6 +3,7 @@
 
 #include "modules/module.h"
 #include "shards/storage/cold/fetch.h"
+#include "shards/storage/cold/large_keys.h"
 #include "shards/storage/cold/page_in.h"
 
 /* A command as it will run. */
@@ -16,6 +17,16 @@ struct gf_cold_command {
 /* gf_cold_command_would_block - it needs a value that has not been read. All of its keys are
  * this core's, or lent to it. */
 bool gf_cold_command_would_block(struct gf_worker *worker, struct gf_cold_command command);
+
+/* gf_cold_object_may_wait - the command reads blocks or extents of this value for itself, and may
+ * have to wait for them. gf_cold_command_may_wait - the same for its first keys. */
+bool gf_cold_object_may_wait(const struct gf_worker *worker, const struct gf_command *row,
+                             const struct gf_object *object);
+bool gf_cold_command_may_wait(struct gf_worker *worker, struct gf_cold_command command);
+
+/* gf_cold_command_note - gf_large_keys_note for a write with one key. */
+void gf_cold_command_note(struct gf_worker *worker, struct gf_cold_command command,
+                          struct gf_large_key key, const struct gf_object *object);
 
 /* gf_cold_command_locate - for a command like MGET, sets gf_exec.located unless it is set, so that
  * the look for stubs and the command share their cache misses. That lasts until the next call.

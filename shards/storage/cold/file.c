@@ -9,7 +9,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/hash.h"
-#include "modules/keyspace/heap.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/worker.h"
 
 #define SEGMENTS_WANTED 128u /* so that the few free ones are a small part of a small file */
@@ -19,6 +19,7 @@
 #define BUFFERS_MAX 4u      /* the cleaner may fill as many again */
 #define CLEANER_SEGMENTS 2u /* free ones that only the cleaner opens */
 #define VALUE_SIZE_MAX (1u << 20)
+#define EXTENT_BIT (1u << 31)
 #define KEY_ALLOWANCE 4096u /* bytes that a record may have beyond the largest value */
 
 _Static_assert(VALUE_SIZE_MAX + KEY_ALLOWANCE < 1u << GF_STUB_SIZE_BITS, "it fits a place");
@@ -40,12 +41,12 @@ struct gf_cold_buffer {
 
 void gf_cold_file_lock(const struct gf_cold_file *file)
 {
-    gf_slab_enter(&file->worker->heap->slab);
+    pthread_mutex_lock((pthread_mutex_t *)&file->lock);
 }
 
 void gf_cold_file_unlock(const struct gf_cold_file *file)
 {
-    gf_slab_leave(&file->worker->heap->slab);
+    pthread_mutex_unlock((pthread_mutex_t *)&file->lock);
 }
 
 /* ---- segments; the static functions need the lock -------------------------------------------- */
@@ -91,18 +92,14 @@ static void live_add(struct gf_cold_file *file, uint64_t place, int32_t count)
     GF_ASSERT(gf_link_is_free(&segment->link));
     segment->live_size += (uint32_t)size;
     GF_ASSERT(segment->live_size <= segment->added_size);
-    file->stubs_count += (uint64_t)count;
     atomic_store_explicit(&file->store.live_size, total + (uint64_t)size, memory_order_relaxed);
+    gf_figure_store(&file->worker->maxmemory.ledger.file_live_size, total + (uint64_t)size);
     segment_free_if_unused(file, segment);
 }
 
-static void store_release(struct gf_stub_store *store, uint64_t place)
+void gf_cold_file_release(struct gf_cold_file *file, uint64_t place)
 {
-    struct gf_cold_file *file = gf_container(store, struct gf_cold_file, store);
-
-    gf_cold_file_lock(file);
     live_add(file, place, -1);
-    gf_cold_file_unlock(file);
 }
 
 void gf_cold_file_revive(struct gf_cold_file *file, uint64_t place)
@@ -112,14 +109,18 @@ void gf_cold_file_revive(struct gf_cold_file *file, uint64_t place)
     gf_cold_file_unlock(file);
 }
 
-void gf_cold_file_pin(struct gf_cold_file *file, uint64_t place)
+uint64_t gf_cold_file_pin(struct gf_cold_file *file, const uint64_t *place)
 {
-    struct gf_cold_segment *segment = segment_at(file, gf_cold_place_offset(place));
+    struct gf_cold_segment *segment;
+    uint64_t pinned;
 
     gf_cold_file_lock(file);
+    pinned = *place;
+    segment = segment_at(file, gf_cold_place_offset(pinned));
     GF_ASSERT(gf_link_is_free(&segment->link));
     segment->pins++;
     gf_cold_file_unlock(file);
+    return pinned;
 }
 
 void gf_cold_file_unpin(struct gf_cold_file *file, uint64_t place)
@@ -149,7 +150,8 @@ static void record_format(const struct gf_cold_file *file, uint64_t place,
                           struct gf_cold_record record, char *to)
 {
     struct header header = {.size = gf_stub_place_size(place),
-                            .key_size = (uint32_t)record.key.size};
+                            .key_size =
+                                (uint32_t)record.key.size | (record.is_extent ? EXTENT_BIT : 0)};
 
     memcpy(to, &header, sizeof(header));
     memcpy(to + sizeof(header), record.key.data, record.key.size);
@@ -176,6 +178,8 @@ bool gf_cold_file_parse(const struct gf_cold_file *file, uint64_t place, const c
     if (size <= sizeof(header))
         return false;
     memcpy(&header, data, sizeof(header));
+    ret_record->is_extent = header.key_size & EXTENT_BIT;
+    header.key_size &= ~EXTENT_BIT;
     if (header.size != size || header.key_size >= size - sizeof(header) ||
         header.checksum != checksum_of(file, place, data))
         return false;
@@ -428,7 +432,7 @@ int gf_cold_file_open(struct gf_cold_file *file, const char *folder, uint64_t si
     file->handle = nameless_open(file, folder);
     if (file->handle < 0)
         return file->handle;
-    file->store.release = store_release;
+    pthread_mutex_init(&file->lock, NULL);
     gf_list_init(&file->free);
     gf_list_init(&file->buffers);
     file->segments = gf_alloc_zero(GF_MEMORY_OTHER, file->segments_count * sizeof(*file->segments));
@@ -444,5 +448,11 @@ void gf_cold_file_close(struct gf_cold_file *file)
     while (!gf_list_empty(&file->buffers))
         buffer_destroy(buffer_next(file, NULL));
     driver->ops->file_close(driver, file->handle);
+}
+
+/* Until here, another core may be reading an extent ahead. */
+void gf_cold_file_deinit(struct gf_cold_file *file)
+{
     gf_free(GF_MEMORY_OTHER, file->segments);
+    pthread_mutex_destroy(&file->lock);
 }

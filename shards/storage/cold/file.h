@@ -6,8 +6,8 @@
  *     OFFSET  SIZE  MEANING
  *     0       8     checksum of the rest; its seed covers the offset and the segment's generation
  *     8       4     bytes of the record; 0: the rest of the block is padding
- *     12      4     bytes of the key
- *     16      n     the key, then gf_payload_write's bytes
+ *     12      4     bytes of the key; with the highest bit, it is the id of an extent (extents.h)
+ *     16      n     the key, then gf_payload_write's bytes or those of the extent
  *
  * Happy path: records collect in a buffer, which is written when it is full. Reads find them there
  * until the write is done. A segment is free again when no stub points into it and it has no pins.
@@ -16,10 +16,13 @@
  *
  * On close: no write may be in flight. The file has no name, so it ends with the process.
  *
- * A core that has borrowed a partition reads and releases its records. So the segments and buffers
- * are under the lock of the heap's slab, and functions marked "any core" may be called there.
+ * Other cores read and release records: they borrow partitions, and a renamed list takes its
+ * extents along. So the segments and buffers are under a lock, and functions marked "any core" may
+ * be called there.
  */
 #pragma once
+
+#include <pthread.h>
 
 #include "core/driver.h"
 #include "modules/keyspace/stub.h"
@@ -52,7 +55,7 @@ struct gf_cold_file {
     struct gf_cold_segment *open;     /* or NULL */
     struct gf_list free;
     uint32_t free_count;
-    uint64_t stubs_count;
+    pthread_mutex_t lock;
     struct gf_list buffers;         /* that are not written yet; owned */
     struct gf_cold_buffer *filling; /* the last of them; or NULL */
     size_t buffers_size;
@@ -70,11 +73,15 @@ enum gf_cold_room {
 /* A record in memory. */
 struct gf_cold_record {
     struct gf_bytes key, payload;
+    bool is_extent;
 };
 
 /* gf_cold_file_open - makes a file of at most `size` bytes in `folder`. `worker` is set already. */
 int gf_cold_file_open(struct gf_cold_file *file, const char *folder, uint64_t size);
 void gf_cold_file_close(struct gf_cold_file *file);
+
+/* gf_cold_file_deinit - ends its lock, which extents use beyond the close. */
+void gf_cold_file_deinit(struct gf_cold_file *file);
 
 void gf_cold_file_lock(const struct gf_cold_file *file);
 void gf_cold_file_unlock(const struct gf_cold_file *file);
@@ -122,9 +129,13 @@ bool gf_cold_file_is_written(const struct gf_cold_file *file,
 
 /* ---- reading; any core ---- */
 
-/* gf_cold_file_pin - the place's segment is not reused until gf_cold_file_unpin. */
-void gf_cold_file_pin(struct gf_cold_file *file, uint64_t place);
+/* gf_cold_file_pin - returns the place, which the cleaner may have changed until now. Its segment
+ * is not reused until gf_cold_file_unpin. */
+uint64_t gf_cold_file_pin(struct gf_cold_file *file, const uint64_t *place);
 void gf_cold_file_unpin(struct gf_cold_file *file, uint64_t place);
+
+/* gf_cold_file_release - nothing points to the place any more. It needs the lock. */
+void gf_cold_file_release(struct gf_cold_file *file, uint64_t place);
 
 /* gf_cold_file_revive - a stub points to this pinned place again. */
 void gf_cold_file_revive(struct gf_cold_file *file, uint64_t place);

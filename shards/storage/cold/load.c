@@ -67,6 +67,14 @@ static bool value_make(const struct gf_keyspace *keyspace, struct gf_bytes paylo
     return is_made;
 }
 
+/* The value takes the block that the string was read into. */
+static struct gf_value long_value_make(const struct gf_object *stub, struct gf_cold_read *read)
+{
+    return (struct gf_value){.type = GF_TYPE_STRING,
+                             .encoding = gf_object_encoding(stub),
+                             .bytes = {gf_cold_read_take(read), read->value->size}};
+}
+
 /* The stub's record, and with a `keyspace` its value. NULL: it is lost. */
 static struct gf_cold_read *value_read(struct gf_cold *cold, const struct gf_keyspace *keyspace,
                                        const struct gf_object *stub, struct gf_value *ret_value)
@@ -74,14 +82,29 @@ static struct gf_cold_read *value_read(struct gf_cold *cold, const struct gf_key
     struct gf_cold_read *read = gf_cold_read_acquire(cold, gf_stub_place(stub));
     int error = read->error;
 
-    GF_ASSERT(error != GF_OK || gf_object_key_is(stub, read->record.key));
-    if (error == GF_OK && keyspace && !value_make(keyspace, read->record.payload, ret_value))
+    GF_ASSERT(error != GF_OK || read->value || gf_object_key_is(stub, read->record.key));
+    if (error == GF_OK && keyspace && read->value)
+        *ret_value = long_value_make(stub, read);
+    else if (error == GF_OK && keyspace && !value_make(keyspace, read->record.payload, ret_value))
         error = GF_ECORRUPT;
     if (error == GF_OK)
         return read;
     gf_cold_read_release(read);
     value_lose(cold, error);
     return NULL;
+}
+
+static void store_release(struct gf_stub_store *store, uint64_t place)
+{
+    struct gf_cold_file *file = &cold_of(store)->file;
+
+    if (gf_place_is_long(place)) {
+        gf_long_value_release(gf_long_value_of(place));
+        return;
+    }
+    gf_cold_file_lock(file);
+    gf_cold_file_release(file, place);
+    gf_cold_file_unlock(file);
 }
 
 static bool store_copy(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
@@ -102,7 +125,15 @@ static bool store_save(struct gf_stub_store *store, const struct gf_object *stub
 
     if (!read)
         return false;
-    gf_chain_append(out, read->record.payload);
+    if (read->value) {
+        struct gf_saver saver = {.chain = out};
+
+        gf_chain_append(out, (struct gf_bytes){&(char){GF_TYPE_STRING}, 1});
+        gf_save_u64(&saver, gf_object_encoding(stub));
+        gf_save_bytes(&saver, (struct gf_bytes){read->data, read->value->size});
+    } else {
+        gf_chain_append(out, read->record.payload);
+    }
     gf_cold_read_release(read);
     return true;
 }
@@ -116,7 +147,9 @@ static bool has_headroom(struct gf_worker *worker)
 /* Reads do not wait for memory, so they could keep values faster than others go out. */
 static bool is_overfull(struct gf_worker *worker)
 {
-    return gf_core_data_size(gf_core_here()) > worker->memory_ceiling && gf_cold_is_short(worker);
+    if (gf_core_data_size(worker->core) > worker->memory_ceiling && worker->shutdown.since_ms == 0)
+        gf_maxmemory_check(worker);
+    return worker->maxmemory.is_overfull;
 }
 
 static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
@@ -128,12 +161,17 @@ static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *ke
     bool stays = has_headroom(here) && (idle_ms == GF_STUB_NO_GUEST || !is_overfull(here));
 
     here->cold->data_size_before = gf_core_data_size(gf_core_here());
+    if (gf_object_is_long_stub(stub) && !gf_fetch_is_needed(cold->worker, stub))
+        here->cold->data_size_before -= gf_object_cold_size(stub); /* its fetch has booked that */
     read = value_read(cold, keyspace, stub, ret_value);
     if (!read)
         return false;
     gf_cold_file_lock(&cold->file);
     stays &= (idle_ms == GF_STUB_NO_GUEST ? 0 : idle_ms) < cold->stay_idle_ms;
-    if (!stays) {
+    if (!stays && read->value) {
+        here->cold->long_guest = read->value;
+        read->value->references++;
+    } else if (!stays) {
         read->host = keyspace;
         gf_list_push_back(&cold->guests, &read->link);
         cold->guests_in++;
@@ -141,7 +179,7 @@ static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *ke
     gf_cold_file_unlock(&cold->file);
     if (stays) /* followers are to keep it, too */
         gf_keyspace_note_use((struct gf_keyspace *)keyspace, stub, gf_core_now_ms(gf_core_here()));
-    if (stays)
+    if (stays || read->value)
         gf_cold_read_release(read);
     else if (gf_core_here() == cold->worker->core)
         gf_cold_poke(cold);
@@ -150,12 +188,15 @@ static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *ke
 
 /* The owner will free the value. Left in the borrower's account, mere reads would shift the two
  * accounts without end, and those decide which core spills and how large its log may be. */
-static void store_loaded(struct gf_stub_store *store)
+static void store_loaded(struct gf_stub_store *store, struct gf_keyspace *keyspace,
+                         struct gf_object *object)
 {
-    struct gf_cold *cold = cold_of(store);
-    const struct gf_cold *here = gf_worker_of(gf_core_here())->cold;
+    struct gf_cold *cold = cold_of(store), *here = gf_cold_here();
     int64_t size = gf_core_data_size(gf_core_here()) - here->data_size_before;
 
+    if (here->long_guest)
+        gf_long_guest_add(cold, here->long_guest, keyspace, object);
+    here->long_guest = NULL;
     if (here == cold) {
         cold->loaded_size += size;
         return;
@@ -180,24 +221,12 @@ static void loads_book(struct gf_cold *cold)
 
 /* ---- guests ---------------------------------------------------------------------------------- */
 
-/* NULL: it was flushed, or may not be touched. */
-static struct gf_keyspace *host_find(const struct gf_cold_read *guest, uint16_t partition)
-{
-    const struct gf_worker *worker = guest->cold->worker;
-
-    for (uint32_t i = 0; i < worker->settings.databases * GF_COLD_FORMS; i++) {
-        struct gf_keyspace *keyspace = gf_cold_keyspace(worker, partition, i);
-
-        if (keyspace == guest->host)
-            return keyspace;
-    }
-    return NULL;
-}
-
 static void guest_leave(const struct gf_cold_read *guest, struct gf_cold_key key)
 {
     struct gf_cold *cold = guest->cold;
-    struct gf_keyspace *keyspace = host_find(guest, key.partition);
+    struct gf_keyspace *keyspace = gf_cold_has_keyspace(cold->worker, key.partition, guest->host)
+                                       ? (struct gf_keyspace *)guest->host
+                                       : NULL;
     struct gf_object *object =
         keyspace ? gf_keyspace_peek_key(keyspace, key.hash, guest->record.key, 0) : NULL;
     struct gf_cold_record now;
@@ -221,6 +250,18 @@ static struct gf_cold_read *guest_pop(struct gf_cold *cold)
     gf_cold_file_unlock(&cold->file);
     cold->guests_out += link != NULL;
     return link ? gf_container(link, struct gf_cold_read, link) : NULL;
+}
+
+void gf_cold_keys_released(struct gf_worker *worker)
+{
+    struct gf_cold *cold = worker->cold;
+    bool has_guests;
+
+    gf_cold_file_lock(&cold->file);
+    has_guests = !gf_list_empty(&cold->guests) || !gf_list_empty(&cold->longs.guests);
+    gf_cold_file_unlock(&cold->file);
+    if ((has_guests || cold->is_awaited) && !cold->is_leaving)
+        gf_cold_poke(cold);
 }
 
 void gf_cold_keep_guests(struct gf_worker *worker, bool keeps)
@@ -262,7 +303,7 @@ bool gf_cold_guests_leave(struct gf_cold *cold)
     gf_cold_file_unlock(&cold->file);
     if (has_more)
         gf_cold_poke(cold);
-    return size > 0;
+    return gf_long_guests_leave(cold) || size > 0;
 }
 
 void gf_cold_load_init(struct gf_cold *cold)
@@ -272,6 +313,7 @@ void gf_cold_load_init(struct gf_cold *cold)
     cold->file.store.load = store_load;
     cold->file.store.loaded = store_loaded;
     cold->file.store.save = store_save;
+    cold->file.store.release = store_release;
 }
 
 void gf_cold_load_deinit(struct gf_cold *cold)

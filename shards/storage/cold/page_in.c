@@ -43,7 +43,9 @@ void gf_page_in_add(struct gf_page_in *in, uint32_t db, uint16_t partition, uint
     if (!stub || has_key(in, db, hash))
         return;
     key.size = gf_object_cold_size(stub);
+    key.is_long = gf_object_is_long_stub(stub);
     in->size += key.size;
+    in->long_size += key.is_long ? key.size : 0;
     in->top = key.below ? gf_alloc(GF_MEMORY_BUFFERS, sizeof(key)) : &in->first;
     *in->top = key;
     if (key.below)
@@ -67,11 +69,15 @@ uint64_t gf_page_in_limit(const struct gf_worker *worker, bool must_run)
     return limit > SMALL_SIZE ? limit : SMALL_SIZE;
 }
 
-/* Under a cap, it needs memory for the records and their values, and room for a reply. */
+/* Under a cap, it needs memory for the records and their values, and room for a reply. One long
+ * string has no such copies, and was in memory when it was stored. */
 bool gf_page_in_fits(const struct gf_page_in *in, uint64_t other_size)
 {
-    return !in->top || (in->size + other_size <= gf_page_in_limit(in->worker, in->must_run) &&
-                        (in->size <= SMALL_SIZE || gf_reserve_promise(2 * in->size, in->size)));
+    bool is_one_long = in->top == &in->first && in->first.is_long && other_size == 0;
+
+    return !in->top ||
+           (in->size + other_size <= gf_page_in_limit(in->worker, in->must_run || is_one_long) &&
+            (in->size <= SMALL_SIZE || gf_reserve_promise(2 * in->size, in->size)));
 }
 
 static void key_pop(struct gf_page_in *in)
@@ -80,6 +86,7 @@ static void key_pop(struct gf_page_in *in)
 
     in->top = key->below;
     in->size -= key->size;
+    in->long_size -= key->is_long ? key->size : 0;
     if (key == &in->first)
         return;
     gf_key_table_remove(&in->others, &key->keyed);
@@ -105,7 +112,7 @@ static void key_load(const struct gf_page_in *in, const struct gf_page_in_key *k
 
     if (!stub)
         return;
-    if (in->is_large)
+    if (key->is_long ? in->writes : in->is_large)
         idle_ms = GF_STUB_NO_GUEST;
     else if (key->is_use)
         idle_ms = gf_object_unused_ms(&partition->context, stub, gf_core_now_ms(in->worker->core));
@@ -161,12 +168,40 @@ static bool rest_begin(struct gf_page_in *in)
 
 bool gf_page_in_is_waiting(const struct gf_page_in *in)
 {
-    return in->fetch.missing_count > 0 || !gf_timer_is_idle(&in->rest);
+    return in->fetch.missing_count > 0 || !gf_timer_is_idle(&in->rest) ||
+           gf_reservation_is_waiting(&in->share->reservation);
+}
+
+static void reservation_done(struct gf_reservation *reservation)
+{
+    struct gf_page_in *in =
+        gf_container(reservation, struct gf_page_in_share, reservation)->waiting;
+
+    in->is_refused = reservation->is_refused;
+    in->fetch.done(&in->fetch);
+}
+
+/* Returns whether it waits. A value is in memory beside its record. */
+static bool reservation_begin(struct gf_page_in *in)
+{
+    struct gf_reservation *reservation = &in->share->reservation;
+
+    if (in->is_reserved || !in->top)
+        return false;
+    in->is_reserved = true;
+    in->share->waiting = in;
+    reservation->done = reservation_done;
+    reservation->must_run = in->must_run;
+    return !gf_passing_reserve(in->worker, reservation, (int64_t)(2 * in->size - in->long_size));
 }
 
 bool gf_page_in_step(struct gf_page_in *in)
 {
     GF_ASSERT(!gf_page_in_is_waiting(in));
+    if (reservation_begin(in))
+        return false;
+    if (in->is_refused)
+        (void)gf_page_in_trim(in, 0);
     in->is_large |= in->size > gf_page_in_limit(in->worker, false);
     do {
         window_load(in);

@@ -4,8 +4,8 @@
  *
  * It works on the core that runs the command. The caller has locked the keys, so the values stay
  * until it releases them. Their partitions must be here during each call, as this core's own or on
- * loan. They may go back while the disk works. A large page-in also waits for other values to make
- * room for its own.
+ * loan. They may go back while the disk works. It first waits for the budget (memory/passing.h).
+ * A large page-in also waits for other values to make room for its own.
  *
  * Only with gf_worker.cold.
  */
@@ -14,6 +14,7 @@
 #include "core/timer.h"
 #include "shards/base/partitions/key_table.h"
 #include "shards/storage/cold/fetch.h"
+#include "shards/storage/memory/passing.h"
 
 struct gf_slice;
 
@@ -22,14 +23,21 @@ struct gf_page_in_key {
     struct gf_page_in_key *below;
     uint32_t size; /* of its record */
     uint16_t partition;
-    bool is_use;
+    bool is_use, is_long;
 };
 
-/* Zeroed but for the first four fields and `fetch.done`. It must not move while it has keys. */
+/* What one job has of the node's budget. */
+struct gf_page_in_share {
+    struct gf_reservation reservation;
+    struct gf_page_in *waiting;
+};
+
+/* Zeroed but for the first five fields and `fetch.done`. It must not move while it has keys. */
 struct gf_page_in {
     struct gf_worker *worker;
-    struct gf_slice *slice; /* of the job that waits for it */
-    bool no_touch;          /* the keys that are added do not count as used */
+    struct gf_slice *slice;         /* of the job that waits for it */
+    struct gf_page_in_share *share; /* ... and that job's */
+    bool no_touch;                  /* the keys that are added do not count as used */
     bool must_run; /* a refusal would leave half of a script, or of another server's work */
     struct gf_fetch fetch;
     uint64_t size;               /* bytes of the records that are still to be loaded */
@@ -37,6 +45,10 @@ struct gf_page_in {
     uint32_t fetching_count;     /* so many from the top are in `fetch` */
     struct gf_page_in_key first; /* the lowest, which needs no allocation */
     struct gf_name_table others;
+    bool writes; /* its command changes the values, so a long one is no guest */
+    bool is_reserved;
+    bool is_refused;      /* after the last step: it has loaded nothing, for lack of memory */
+    uint64_t long_size;   /* the part of `size` that long strings have */
     bool is_large;        /* it has no memory for the records beside their values */
     uint64_t loaded_size; /* since it last looked at the memory */
     struct gf_timer rest; /* while it waits for room */

@@ -28,20 +28,38 @@
 #define MEAN_VALUES 64.0  /* in the moving mean of their last uses */
 #define ROOMY_PART 8u     /* of maxmemory is free: every value that is used stays */
 #define BYTES_PER_STEP 8u /* of gf_type_steps, at least */
+#define PAGING_TRIES 4u   /* steps over blocks that are on disk already */
+#define LARGE_LOOKS 4u    /* at large keys, in one search */
+#define DUE_MARGIN_MS 1000u
 #define PAYLOAD_INSIDE 4096
 #define PAYLOAD_KEPT_MAX 65536u
 
 /* ---- one value ------------------------------------------------------------------------------- */
 
-static bool structure_is_small(const struct gf_cold *cold, const struct gf_keyspace *keyspace,
-                               const struct gf_object *object)
+/* It fits into one record, and none of it has to be read for that. */
+static bool is_small(const struct gf_cold *cold, const struct gf_keyspace *keyspace,
+                     const struct gf_object *object)
 {
     const struct gf_type *type = gf_keyspace_context_of(keyspace)->types[gf_object_type(object)];
+    const struct gf_pager *pager = gf_stub_pager_of(&cold->file.store, object);
     size_t size_max = cold->file.store.size_max;
 
+    if (pager && pager->disk_size(gf_object_pointer(object)) > 0)
+        return false;
+    if (!gf_object_is_structure(object))
+        return gf_object_bytes(object).size <= size_max;
     return gf_type_steps(type, object) <= size_max / BYTES_PER_STEP &&
            gf_type_memory(type, object, gf_type_samples(type, gf_object_pointer(object)), NULL) <=
                size_max;
+}
+
+/* It would have to come back at once, for a field that expires. */
+static bool is_due_soon(const struct gf_cold *cold, const struct gf_object *object)
+{
+    uint64_t margin_ms = cold->worker->settings.cold_eager ? 0 : DUE_MARGIN_MS;
+
+    return gf_object_goes(object) && cold->file.store.deadlines_of(object).first_ms <=
+                                         gf_core_now_ms(cold->worker->core) + margin_ms;
 }
 
 bool gf_cold_record_of(struct gf_cold *cold, const struct gf_keyspace *keyspace,
@@ -52,8 +70,8 @@ bool gf_cold_record_of(struct gf_cold *cold, const struct gf_keyspace *keyspace,
     struct gf_chain chain;
     bool fits;
 
-    if (!gf_stub_suits(keyspace, object) ||
-        (gf_object_is_structure(object) && !structure_is_small(cold, keyspace, object)))
+    if (!gf_stub_suits(keyspace, object) || !is_small(cold, keyspace, object) ||
+        is_due_soon(cold, object))
         return false;
     gf_chain_init_inside(&chain, (struct gf_chunk *)(void *)inside, PAYLOAD_INSIDE);
     (void)gf_stub_save(keyspace, object, &chain); /* it is no stub */
@@ -69,8 +87,7 @@ bool gf_cold_record_of(struct gf_cold *cold, const struct gf_keyspace *keyspace,
     return fits;
 }
 
-/* GF_SPILL_DONE: a value may go out now. */
-static enum gf_spill file_state(struct gf_cold *cold)
+enum gf_spill gf_cold_file_state(struct gf_cold *cold)
 {
     enum gf_cold_room room = gf_cold_file_room(&cold->file, false);
 
@@ -84,14 +101,41 @@ static enum gf_spill file_state(struct gf_cold *cold)
     return room == GF_COLD_ROOM ? GF_SPILL_DONE : GF_SPILL_BUSY;
 }
 
+/* Returns the bytes of the blocks that went. */
+static uint32_t blocks_send_out(struct gf_cold *cold, const struct gf_pager *pager, void *value)
+{
+    int64_t size = 0;
+
+    for (uint32_t i = 0; i < PAGING_TRIES && size <= 0 && cold->extents.store.size > 0; i++)
+        size = pager->page_out(value, &cold->extents.store);
+    return size > 0 ? (uint32_t)size : 0;
+}
+
+static uint32_t large_send_out(struct gf_cold *cold, struct gf_keyspace *keyspace, uint64_t hash,
+                               struct gf_object *object)
+{
+    const struct gf_pager *pager = gf_stub_pager_of(&cold->file.store, object);
+    size_t size = object->flags & GF_OBJECT_POINTER ? 0 : gf_object_bytes(object).size;
+
+    if (pager)
+        return blocks_send_out(cold, pager, gf_object_pointer(object));
+    if (size <= cold->file.store.size_max || !gf_stub_suits(keyspace, object) ||
+        !gf_long_value_send_out(cold, keyspace, hash, object))
+        return 0;
+    cold->counts.spills++;
+    return (uint32_t)size;
+}
+
 uint32_t gf_cold_send_out(struct gf_cold *cold, struct gf_keyspace *keyspace, uint64_t hash,
                           struct gf_object *object)
 {
     struct gf_cold_record record;
     uint64_t place;
 
-    if (file_state(cold) != GF_SPILL_DONE || !gf_cold_record_of(cold, keyspace, object, &record))
+    if (gf_cold_file_state(cold) != GF_SPILL_DONE)
         return 0;
+    if (!gf_cold_record_of(cold, keyspace, object, &record))
+        return large_send_out(cold, keyspace, hash, object);
     place = gf_cold_file_append(&cold->file, record);
     if (!gf_stub_make(keyspace, hash, object, place)) {
         cold->file.store.release(&cold->file.store, place);
@@ -105,7 +149,8 @@ uint32_t gf_cold_send_out(struct gf_cold *cold, struct gf_keyspace *keyspace, ui
 void gf_cold_spill_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key)
 {
     struct gf_cold_key it = gf_cold_key_of(worker, key);
-    struct gf_keyspace *keyspace = gf_cold_keyspace(worker, it.partition, db * GF_COLD_FORMS);
+    struct gf_keyspace *const *databases = gf_cold_databases(worker, it.partition, 0);
+    struct gf_keyspace *keyspace = databases ? databases[db] : NULL;
     struct gf_object *object;
 
     if (!worker->cold || !it.is_free || !keyspace)
@@ -117,12 +162,34 @@ void gf_cold_spill_key(struct gf_worker *worker, uint32_t db, struct gf_bytes ke
 
 /* ---- the search ------------------------------------------------------------------------------ */
 
+/* Keyspaces are numbered by partition, then by form, then by the place of their database. */
 static struct gf_keyspace *source_at(void *context, uint32_t index)
 {
     const struct gf_worker *worker = context;
+    const struct gf_cold *cold = worker->cold;
+    uint32_t rest = index / worker->owned_count;
+    struct gf_keyspace *const *databases =
+        rest < cold->forms_count * cold->databases.count
+            ? gf_cold_databases(worker, worker->owned[index % worker->owned_count],
+                                rest % cold->forms_count)
+            : NULL;
 
-    return gf_cold_keyspace(worker, worker->owned[index % worker->owned_count],
-                            index / worker->owned_count);
+    return databases ? databases[cold->databases.numbers[rest / cold->forms_count]] : NULL;
+}
+
+/* The index of source_at for this keyspace; UINT32_MAX if it has none yet. */
+static uint32_t source_index_of(const struct gf_cold *cold, struct gf_large_key key, uint32_t form)
+{
+    const struct gf_worker *worker = cold->worker;
+    uint32_t own = 0, place = 0;
+
+    while (own < worker->owned_count && worker->owned[own] != key.partition)
+        own++;
+    while (place < cold->databases.count && cold->databases.numbers[place] != key.db)
+        place++;
+    if (own == worker->owned_count || place == cold->databases.count || form >= cold->forms_count)
+        return UINT32_MAX;
+    return (place * cold->forms_count + form) * worker->owned_count + own;
 }
 
 static bool source_is_used(void *context, uint32_t index, uint64_t hash)
@@ -136,23 +203,37 @@ static bool source_is_used(void *context, uint32_t index, uint64_t hash)
     return is_used;
 }
 
-/* Finds out how many of a partition's keyspaces the search must cover. Returns whether it grew. */
-static bool keyspaces_count(struct gf_cold *cold)
+/* Returns whether the search has to cover more than before. */
+static bool partition_count(struct gf_cold *cold, uint16_t partition)
 {
-    const struct gf_worker *worker = cold->worker;
+    bool has_grown = false;
 
-    for (uint32_t count = (uint32_t)worker->settings.databases * GF_COLD_FORMS;
-         count > cold->keyspaces_used; count--) {
-        for (uint32_t i = 0; i < worker->owned_count; i++) {
-            const struct gf_keyspace *it = gf_cold_keyspace(worker, worker->owned[i], count - 1);
+    for (uint32_t form = 0; form < GF_COLD_FORMS; form++) {
+        struct gf_keyspace *const *databases = gf_cold_databases(cold->worker, partition, form);
 
-            if (it && gf_keyspace_count(it) > 0) {
-                cold->keyspaces_used = count;
-                return true;
-            }
+        for (uint32_t db = 0; databases && db < cold->worker->settings.databases; db++) {
+            if (!databases[db] || gf_keyspace_count(databases[db]) == 0)
+                continue;
+            has_grown |= gf_databases_add(&cold->databases, db) || form >= cold->forms_count;
+            cold->forms_count = form >= cold->forms_count ? form + 1 : cold->forms_count;
         }
     }
-    return false;
+    return has_grown;
+}
+
+/* The same for all. A partition that is locked or lent may have keys in any database so far. */
+static bool keyspaces_count(struct gf_cold *cold, bool forgets)
+{
+    const struct gf_worker *worker = cold->worker;
+    bool has_grown = false;
+
+    for (uint32_t i = 0; i < worker->owned_count && forgets; i++)
+        forgets = gf_locks_let_tidy(&worker->locks, worker->owned[i]);
+    if (forgets)
+        gf_databases_clear(&cold->databases);
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        has_grown |= partition_count(cold, worker->owned[i]);
+    return has_grown;
 }
 
 /* Every value may go out. The policy only says what the access fields mean. */
@@ -167,10 +248,10 @@ static void evictor_renew(struct gf_cold *cold)
         policy = GF_ALLKEYS_LFU;
     else
         policy = GF_ALLKEYS_LRU;
-    if (cold->evictor.wants_values && cold->evictor.policy == policy)
+    if (cold->evictor.victims == GF_VICTIMS_FOR_DISK && cold->evictor.policy == policy)
         return;
     gf_evictor_init(&cold->evictor, policy, SAMPLES);
-    cold->evictor.wants_values = true;
+    gf_evictor_want(&cold->evictor, GF_VICTIMS_FOR_DISK);
     cold->credit = CREDIT_MAX;
 }
 
@@ -182,7 +263,11 @@ static uint32_t victim_send_out(struct gf_cold *cold, const struct gf_victim *vi
     double used_ms;
     uint32_t size;
 
-    if (!object)
+    if (!object || gf_object_is_stub(object))
+        return 0;
+    cold->has_met_hot = gf_object_coldness_ms(gf_keyspace_context_of(victim->keyspace), object,
+                                              now_ms) < cold->coldness_ms;
+    if (cold->has_met_hot)
         return 0;
     used_ms = (double)now_ms -
               (double)gf_object_unused_ms(gf_keyspace_context_of(victim->keyspace), object, now_ms);
@@ -198,30 +283,61 @@ static void credit_add(struct gf_cold *cold, int64_t amount)
     cold->credit = cold->credit + amount < CREDIT_MAX ? cold->credit + amount : CREDIT_MAX;
 }
 
-static void search(struct gf_cold *cold, int64_t size)
+/* The middle of a long queue is cold, however busy its ends are, so it goes at once. Other large
+ * values become candidates. Returns the bytes that went. */
+static int64_t large_keys_look(struct gf_cold *cold, uint64_t now_ms)
+{
+    struct gf_large_key key;
+    struct gf_object *object;
+    int64_t sent = 0;
+    uint32_t form;
+
+    cold->large.has_met_lock = false;
+    for (uint32_t i = 0; i < LARGE_LOOKS && i < cold->large.count && sent == 0 &&
+                         (object = gf_large_keys_next(cold, &key, &form));
+         i++) {
+        const struct gf_pager *pager = gf_stub_pager_of(&cold->file.store, object);
+        uint32_t index = source_index_of(cold, key, form);
+
+        if (pager &&
+            pager->memory_size(gf_object_pointer(object)) > gf_extents_long_size(cold->worker))
+            sent = blocks_send_out(cold, pager, gf_object_pointer(object));
+        else if (index != UINT32_MAX)
+            gf_evictor_offer(&cold->evictor, source_at(cold->worker, index), index, object, now_ms);
+    }
+    return sent;
+}
+
+/* Returns whether it has found nothing, but for a large value that is in use. */
+static bool search(struct gf_cold *cold, int64_t size)
 {
     struct gf_worker *worker = cold->worker;
     const struct gf_evict_source source = {
         .at = source_at,
         .is_used = gf_locks_idle(&worker->locks) ? NULL : source_is_used,
         .context = worker,
-        .count = worker->owned_count * cold->keyspaces_used,
+        .count = worker->owned_count * cold->forms_count * cold->databases.count,
     };
     uint64_t now_ms = gf_core_now_ms(worker->core), seed = gf_worker_seed(worker);
     uint32_t first = cold->evictor.fills;
-    int64_t sent = 0;
+    int64_t sent = large_keys_look(cold, now_ms);
 
-    cold->has_met_locks = false;
-    while (sent < size && cold->evictor.fills - first < STEP_SAMPLES &&
-           file_state(cold) == GF_SPILL_DONE) {
+    cold->has_met_locks = cold->has_met_hot = false;
+    while (sent < size && cold->evictor.fills - first < STEP_SAMPLES && !cold->has_met_hot &&
+           !cold->longs.outgoing && gf_cold_file_state(cold) == GF_SPILL_DONE) {
         struct gf_victim victim;
 
         if (gf_evictor_next(&cold->evictor, &source, &seed, now_ms, &victim))
             sent += victim_send_out(cold, &victim, now_ms);
-        else if (keyspaces_count(cold))
-            return;
+        else if (keyspaces_count(cold, false))
+            return false;
     }
-    credit_add(cold, sent - (int64_t)(cold->evictor.fills - first) * SAMPLE_COST);
+    if (sent == 0 && !cold->has_met_hot && cold->large.has_met_lock)
+        return true;
+    if (sent > 0 || !cold->has_met_hot) /* it has found values, and they may go later */
+        credit_add(cold, sent - (int64_t)(cold->evictor.fills - first) * SAMPLE_COST);
+    cold->has_met_hot &= sent == 0;
+    return false;
 }
 
 /* Not during a start or an end, when other cores may have no gf_worker.cold. */
@@ -259,7 +375,21 @@ static bool node_is_held_up(const struct gf_worker *worker)
     return false;
 }
 
-enum gf_spill gf_cold_spill(struct gf_worker *worker)
+/* The string that is on its way out frees its memory only with its last extent. */
+static enum gf_spill outgoing_state(struct gf_cold *cold)
+{
+    enum gf_cold_room room = gf_cold_file_room(&cold->file, false);
+
+    if (cold->is_leaving || room == GF_COLD_FAILED)
+        return GF_SPILL_NONE;
+    if (gf_long_value_write(cold))
+        return GF_SPILL_DONE;
+    return room == GF_COLD_NO_SEGMENT && !gf_cleaner_start(cold) && cold->file.writing_count == 0
+               ? GF_SPILL_FULL
+               : GF_SPILL_BUSY;
+}
+
+enum gf_spill gf_cold_spill(struct gf_worker *worker, uint64_t coldness_ms)
 {
     struct gf_cold *cold = worker->cold;
     enum gf_spill state;
@@ -270,12 +400,17 @@ enum gf_spill gf_cold_spill(struct gf_worker *worker)
     if (gf_cold_guests_leave(cold))
         return GF_SPILL_DONE;
     evictor_renew(cold);
-    state = cold->credit > 0 ? file_state(cold) : GF_SPILL_NONE;
+    state = cold->credit > 0 ? gf_cold_file_state(cold) : GF_SPILL_NONE;
     is_held_up = cold->is_held_up && cold->credit <= 0;
-    if (state == GF_SPILL_DONE) {
-        search(cold, STEP_SIZE);
+    cold->coldness_ms = coldness_ms;
+    cold->has_met_hot = false;
+    if (cold->longs.outgoing) {
+        state = outgoing_state(cold);
+    } else if (state == GF_SPILL_DONE) {
+        state = search(cold, STEP_SIZE) ? GF_SPILL_BUSY : GF_SPILL_DONE;
         is_held_up = search_is_held_up(cold);
     }
+    cold->file.store.is_full = state == GF_SPILL_FULL;
     if (state == GF_SPILL_FULL)
         gf_incident_log(worker, GF_INCIDENT_COLD_FULL,
                         "cold-size is used up: maxmemory-policy applies");
@@ -285,7 +420,14 @@ enum gf_spill gf_cold_spill(struct gf_worker *worker)
     if (state == GF_SPILL_NONE && node_is_held_up(worker))
         state = GF_SPILL_BUSY;
     cold->is_awaited = state == GF_SPILL_BUSY;
-    return state;
+    return cold->has_met_hot ? GF_SPILL_HOT : state;
+}
+
+void gf_spill_expect(struct gf_cold *cold)
+{
+    cold->credit = cold->credit > CREDIT_TICK ? cold->credit : CREDIT_TICK;
+    if (!cold->file.store.is_full)
+        atomic_store_explicit(&cold->worker->maxmemory.may_spill, true, memory_order_relaxed);
 }
 
 void gf_spill_retry(struct gf_cold *cold)
@@ -299,7 +441,7 @@ void gf_spill_retry(struct gf_cold *cold)
         return;
     cold->retried_size = size;
     cold->credit = cold->credit > 0 ? cold->credit : 1;
-    (void)gf_cold_spill(worker);
+    (void)gf_cold_spill(worker, 0);
 }
 
 /* Half the idle time of the values that go out: with all of it, even reads of ten times the memory
@@ -327,13 +469,17 @@ void gf_spill_tick(struct gf_cold *cold)
     cold->stay_idle_ms = idle_ms;
     gf_cold_file_unlock(&cold->file);
     credit_add(cold, CREDIT_TICK);
-    (void)keyspaces_count(cold);
+    (void)keyspaces_count(cold, true);
+    cold->coldness_ms = 0;
+    if (cold->file.store.is_full && gf_cold_file_state(cold) == GF_SPILL_DONE)
+        cold->file.store.is_full = false;
     if (cold->payload.capacity > PAYLOAD_KEPT_MAX)
         gf_buf_deinit(&cold->payload);
     if (is_roomy)
         atomic_store_explicit(&worker->maxmemory.may_spill, true, memory_order_relaxed);
     if (worker->settings.cold_eager) {
         evictor_renew(cold);
-        search(cold, INT64_MAX);
+        if (gf_cold_file_state(cold) == GF_SPILL_DONE)
+            (void)search(cold, INT64_MAX);
     }
 }

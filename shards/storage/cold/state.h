@@ -5,9 +5,14 @@
 #include "modules/keyspace/evict.h"
 #include "shards/base/partitions/name_table.h"
 #include "shards/storage/cold/cold.h"
+#include "shards/storage/cold/extent_cache.h"
+#include "shards/storage/cold/extents.h"
 #include "shards/storage/cold/fetch.h"
 #include "shards/storage/cold/file.h"
+#include "shards/storage/cold/large_keys.h"
+#include "shards/storage/cold/long_values.h"
 #include "shards/storage/cold/warming.h"
+#include "shards/storage/memory/databases.h"
 
 /* A record that has been read, or is about to be. It pins its place. */
 struct gf_cold_read {
@@ -24,6 +29,14 @@ struct gf_cold_read {
     const struct gf_keyspace *host; /* of a guest. It may be gone, so it is only compared */
     bool is_abroad; /* another core has read it, and has yet to enter it into `fetched` */
     struct gf_file_op op;
+
+    /* Of a long string: `data` is all of it, and its extents are read as records of their own. */
+    struct gf_long_value *value;         /* a reference; or NULL */
+    uint32_t begun_count, reading_count; /* of its extents */
+    bool is_listed;                      /* in `fetched`; under the file's lock */
+    bool is_taken;                       /* its value owns `data` */
+    struct gf_cold_read *whole;          /* of one of those extents; or NULL */
+    uint32_t whole_offset;
 };
 
 struct gf_cleaner {
@@ -31,6 +44,9 @@ struct gf_cleaner {
     uint64_t offset, end;            /* in the file: of the next record, and behind the last */
     struct gf_file_op read;          /* owns its data, or NULL */
     bool is_reading;
+    struct gf_timer repeat; /* before it goes over the segment again */
+    uint32_t repeats;
+    uint64_t filled_size;    /* of the values that it has sent to memory in this tick */
     uint64_t idle_live_size; /* the file's, when no segment was worth cleaning in this tick; or 0 */
 };
 
@@ -55,23 +71,35 @@ struct gf_cold {
     struct gf_list offers;   /* gf_cold_offer.link */
     int64_t retried_size;    /* the least data in memory since gf_spill_retry last searched */
     struct gf_fetch rewrite; /* gf_cold_rewrite_fetch */
+    struct gf_extents extents;
+    struct gf_extent_cache cache;
+    struct gf_long_values longs;
+    struct gf_large_keys large;
+    /* Pauses the fiber that runs for a moment. false: none does that can. Set by a room above. */
+    bool (*rest)(struct gf_worker *worker, bool in_key);
     struct gf_located located[GF_COLD_LOCATED_MAX]; /* gf_cold_command_locate */
 
     /* fetch.c */
     struct gf_list queues[2]; /* reads that wait, by gf_fetch.is_background */
+    struct gf_list complete;  /* long strings that needed no read of the disk */
+    struct gf_op completing;
     uint32_t reading_count;
     size_t reading_size;
 
     /* load.c */
-    int64_t data_size_before;      /* this core's account when its present load began */
-    int64_t loaded_size;           /* what loads of its own values have added to that account */
-    uint64_t guests_out;           /* how often a guest was taken from its list */
-    bool keeps_guests;             /* gf_cold_keep_guests */
-    _Atomic int64_t unbooked_size; /* bytes of its values that other cores have loaded */
+    int64_t data_size_before;         /* this core's account when its present load began */
+    struct gf_long_value *long_guest; /* ... if that makes one; a reference */
+    int64_t loaded_size;              /* what loads of its own values have added to that account */
+    uint64_t guests_out;              /* how often a guest was taken from its list */
+    bool keeps_guests;                /* gf_cold_keep_guests */
+    _Atomic int64_t unbooked_size;    /* bytes of its values that other cores have loaded */
 
     /* spill.c */
     struct gf_evictor evictor;
-    uint32_t keyspaces_used; /* one more than the highest index of gf_cold_keyspace with keys */
+    struct gf_databases databases; /* with keys, in any form */
+    uint32_t forms_count;          /* one more than the highest form with keys */
+    uint64_t coldness_ms;          /* of the present search, at least */
+    bool has_met_hot;              /* ... which has ended at a value that is used more */
     int64_t credit;          /* bytes that have gone out, less the cost of the search for them */
     double last_use_ms;      /* moving mean of the values that went out */
     bool is_awaited;         /* memory waits for the file, or for locks */
@@ -97,12 +125,25 @@ void gf_cold_poke(struct gf_cold *cold);
 bool gf_cold_is_second(const struct gf_worker *worker, uint16_t partition,
                        const struct gf_keyspace *keyspace);
 
-/* gf_cold_keyspace - one of the keyspaces with keys of a partition; NULL if there is none, or it
- * may not be touched now. `index` is below GF_COLD_FORMS for each database, and ascends with
- * those. */
+/* gf_cold_databases - the keyspaces of one form of a partition: served, followed, or arriving from
+ * another node. NULL if there is none, or it may not be touched now. */
 #define GF_COLD_FORMS 3u
-struct gf_keyspace *gf_cold_keyspace(const struct gf_worker *worker, uint16_t partition,
-                                     uint32_t index);
+struct gf_keyspace *const *gf_cold_databases(const struct gf_worker *worker, uint16_t partition,
+                                             uint32_t form);
+
+/* gf_cold_database_of - UINT32_MAX unless it is one of those. It may be gone: it is only
+ * compared. */
+uint32_t gf_cold_database_of(const struct gf_worker *worker, uint16_t partition,
+                             const struct gf_keyspace *keyspace);
+
+static inline bool gf_cold_has_keyspace(const struct gf_worker *worker, uint16_t partition,
+                                        const struct gf_keyspace *keyspace)
+{
+    return gf_cold_database_of(worker, partition, keyspace) != UINT32_MAX;
+}
+
+/* gf_cold_here - of the core that runs, which may not be that of a record's file. */
+struct gf_cold *gf_cold_here(void);
 
 /* A key of a record. */
 struct gf_cold_key {
@@ -114,8 +155,17 @@ struct gf_cold_key gf_cold_key_of(const struct gf_worker *worker, struct gf_byte
 
 /* ---- fetch.c; any core ---- */
 
-/* gf_cold_read_acquire - the record that was fetched or is buffered; otherwise it blocks. */
+/* gf_cold_read_acquire - the record that was fetched or is buffered; otherwise it blocks.
+ * gf_cold_read_now - one of its own, never a fetched one. */
 struct gf_cold_read *gf_cold_read_acquire(struct gf_cold *cold, uint64_t place);
+struct gf_cold_read *gf_cold_read_now(struct gf_cold *cold, const uint64_t *place);
+
+/* gf_cold_read_take - the caller gets the `data` of a long string. */
+char *gf_cold_read_take(struct gf_cold_read *read);
+
+/* gf_fetch_add_place - gf_fetch_add for a place in any core's file. */
+void gf_fetch_add_place(struct gf_cold *cold, struct gf_fetch *fetch, const uint64_t *place);
+
 void gf_cold_read_release(struct gf_cold_read *read);
 
 /* ---- load.c ---- */
@@ -128,14 +178,20 @@ bool gf_cold_guests_leave(struct gf_cold *cold);
 
 /* ---- spill.c ---- */
 
+/* gf_cold_file_state - GF_SPILL_DONE: something may go out now. */
+enum gf_spill gf_cold_file_state(struct gf_cold *cold);
+
 /* gf_cold_record_of - valid until the next call. false: this value stays in memory. */
 bool gf_cold_record_of(struct gf_cold *cold, const struct gf_keyspace *keyspace,
                        const struct gf_object *object, struct gf_cold_record *ret_record);
 
-/* gf_cold_send_out - of a key that no command uses. Returns the record's bytes; 0: it stays. */
+/* gf_cold_send_out - of a key that no command uses. Returns its bytes; 0: it stays. */
 uint32_t gf_cold_send_out(struct gf_cold *cold, struct gf_keyspace *keyspace, uint64_t hash,
                           struct gf_object *object);
 void gf_spill_tick(struct gf_cold *cold);
+
+/* gf_spill_expect - a large value is coming, which pays for a search. */
+void gf_spill_expect(struct gf_cold *cold);
 
 /* gf_spill_retry - searches again before the next tick, if the data has grown enough. */
 void gf_spill_retry(struct gf_cold *cold);
@@ -147,6 +203,10 @@ struct gf_partition *gf_cold_offered(const struct gf_worker *worker, uint16_t id
 bool gf_cold_key_is_free(const struct gf_worker *worker, uint16_t partition, uint64_t hash);
 
 /* ---- warming.c ---- */
+
+/* gf_warming_add_stub - gf_stub_store.warm. */
+void gf_warming_add_stub(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
+                         const struct gf_object *stub);
 
 void gf_warming_step(struct gf_cold *cold);
 void gf_warming_deinit(struct gf_warming *warming);

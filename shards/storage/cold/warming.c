@@ -20,8 +20,8 @@ static struct gf_object *stub_find(const struct gf_worker *worker, struct gf_war
                                    struct gf_keyspace **ret_keyspace)
 {
     for (uint32_t form = 0; form < GF_COLD_FORMS; form++) {
-        struct gf_keyspace *keyspace =
-            gf_cold_keyspace(worker, key.partition, key.db * GF_COLD_FORMS + form);
+        struct gf_keyspace *const *databases = gf_cold_databases(worker, key.partition, form);
+        struct gf_keyspace *keyspace = databases ? databases[key.db] : NULL;
         struct gf_object *stub = keyspace ? gf_stub_find(keyspace, key.hash) : NULL;
 
         if (stub && gf_cold_key_is_free(worker, key.partition, key.hash)) {
@@ -39,6 +39,20 @@ void gf_warming_add(struct gf_worker *worker, struct gf_warm_key key)
     if (wanted->size < LIST_SIZE_MIN ||
         wanted->size < worker->settings.maxmemory / LIST_PART / worker->core->count)
         gf_buf_add(wanted, (struct gf_bytes){.data = (const char *)&key, .size = sizeof(key)});
+}
+
+void gf_warming_add_stub(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
+                         const struct gf_object *stub)
+{
+    struct gf_cold *cold = gf_container(store, struct gf_cold, file.store);
+    struct gf_cold_key key = gf_cold_key_of(cold->worker, gf_object_key(stub));
+    uint32_t db = gf_cold_database_of(cold->worker, key.partition, keyspace);
+
+    if (db == UINT32_MAX || cold->is_leaving)
+        return;
+    gf_warming_add(cold->worker,
+                   (struct gf_warm_key){.hash = key.hash, .db = db, .partition = key.partition});
+    gf_cold_poke(cold);
 }
 
 static void batch_fetched(struct gf_fetch *fetch)

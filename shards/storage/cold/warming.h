@@ -1,4 +1,5 @@
-/* Brings in the values that a follower's leader uses, so that a failover finds them in memory.
+/* Brings in the values that a follower's leader uses, so that a failover finds them in memory. Also
+ * hashes with a field that has expired.
  *
  * The reads run in the background, at a bounded rate. Keys for which the list has no room are
  * dropped; the leader names them again (log/heat.h).

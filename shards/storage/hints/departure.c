@@ -4,6 +4,7 @@
 #include "modules/keyspace/catch_up.h"
 #include "modules/keyspace/freed.h"
 #include "modules/keyspace/stub.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/storage/hints/feed_hint.h"
 #include "shards/storage/hints/hints.h"
@@ -48,11 +49,24 @@ static bool is_absent(const struct gf_worker *worker, const struct gf_keyspace *
                                  gf_core_now_ms(worker->core));
 }
 
+/* What frees room may use the disk's reserve, as DEL does. */
 static bool log_has_room(struct gf_worker *worker)
 {
-    return worker->shutdown.since_ms == 0 &&
-           (!(worker->attention & GF_ATTENTION_DISK) ||
-            gf_durable_admits(worker, GF_WRITE | GF_GROWS) == GF_DURABLE_GO);
+    return worker->shutdown.since_ms == 0 && (!(worker->attention & GF_ATTENTION_DISK) ||
+                                              gf_durable_admits(worker, GF_WRITE) == GF_DURABLE_GO);
+}
+
+/* A key's last value in a hint would free none of it. */
+static bool disk_is_full(const struct gf_worker *worker)
+{
+    return gf_figure_load(&worker->server->disk[GF_DISK_FULL]) > 0;
+}
+
+/* The search for expired keys leaves the other half of the limit to clients. */
+static bool yields_to_clients(const struct gf_worker *worker, uint32_t covering)
+{
+    return gf_feed_hints_wanted(
+        worker, covering & gf_survey_above(worker, gf_survey_limit(worker) / 2), GF_EVENT_EXPIRED);
 }
 
 static void overdue_add(struct gf_buf *overdue, struct gf_bytes key)
@@ -75,7 +89,7 @@ bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_obje
 
     if (class == GF_EVENT_HASH && !gf_keyspace_context_of(keyspace)->purged)
         return covering & GF_ALL_FEEDS; /* a replay, or a copy in a spread cluster */
-    if (covering == 0 && !(evicts && gf_destinations_find_feed(worker->destinations, key)))
+    if (covering == 0 && !(evicts && gf_destinations_keep(worker->destinations, key)))
         return false;
     partition = partition_of(worker, key);
     if (is_followed(worker, partition))
@@ -86,9 +100,13 @@ bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_obje
     if (covering == 0 || !is_free(worker, key))
         return true;
     if (evicts)
-        return (covering & (gf_survey_full(worker) | ~GF_ALL_FEEDS)) ||
+        return gf_destinations_keep(worker->destinations, key) ||
+               gf_feed_hints_wanted(worker, covering & gf_survey_full(worker), class) ||
                is_absent(worker, keyspace, key);
-    if (!gf_object_is_stub(object) || !gf_feed_hints_want_values(worker, covering, class))
+    if (yields_to_clients(worker, covering))
+        return true;
+    if (!gf_object_is_stub(object) || gf_object_is_long_stub(object) || disk_is_full(worker) ||
+        !gf_feed_hints_want_values(worker, covering, class))
         return !log_has_room(worker);
     overdue_add(&worker->hints->overdue, key);
     return true;
@@ -106,8 +124,10 @@ struct gf_buf gf_departure_take_overdue(struct gf_worker *worker)
 
 static void expiry_note(struct gf_key_edit *edit, uint64_t deadline_ms)
 {
-    const struct gf_feed_change change = {
-        .class = GF_EVENT_EXPIRED, .event = GF_BYTES("expired"), .alive_ms = deadline_ms - 1};
+    const struct gf_feed_change change = {.class = GF_EVENT_EXPIRED,
+                                          .event = GF_BYTES("expired"),
+                                          .is_bare = disk_is_full(edit->cause.worker),
+                                          .alive_ms = deadline_ms - 1};
     struct gf_linked_key linked;
 
     (void)gf_feed_hints_add(edit, gf_hints_covering(edit->cause.worker, edit->key), &change);
@@ -124,11 +144,25 @@ static void edit_begin(struct gf_key_edit *edit, struct gf_worker *worker, struc
     gf_key_edit_init(edit, &cause, key);
 }
 
+static bool eviction_affords_value(struct gf_key_edit *edit)
+{
+    struct gf_worker *worker = edit->cause.worker;
+    const struct gf_object *object = gf_key_edit_peek(edit, 0, 0);
+
+    if (!object || gf_object_is_stub(object) ||
+        !gf_feed_hints_want_values(worker, gf_hints_covering(worker, edit->key), GF_EVENT_EVICTED))
+        return false;
+    return gf_ledger_may_queue_copy(worker, gf_object_is_structure(object)
+                                                ? gf_hint_memory(worker, object)
+                                                : gf_object_bytes(object).size);
+}
+
 static void event_note(struct gf_key_edit *edit, uint32_t class, const char *event)
 {
     const struct gf_feed_change change = {.class = class,
                                           .event = gf_bytes_of(event),
-                                          .is_bare = class != GF_EVENT_EVICTED,
+                                          .is_bare = class != GF_EVENT_EVICTED ||
+                                                     !eviction_affords_value(edit),
                                           .alive_ms = edit->cause.now_ms};
 
     (void)gf_feed_hints_add(edit, gf_hints_covering(edit->cause.worker, edit->key), &change);

@@ -9,6 +9,15 @@
 
 #define JSON_MEMORY_PER_BYTE 8u /* of its text, at most, in usual documents */
 
+bool gf_feed_hints_wanted(const struct gf_worker *worker, uint32_t feeds, uint32_t class)
+{
+    bool is_wanted = false;
+
+    for (feeds &= GF_ALL_FEEDS; feeds != 0;)
+        is_wanted |= gf_hints_destination(worker, gf_destinations_pop(&feeds))->classes & class;
+    return is_wanted;
+}
+
 bool gf_feed_hints_want_values(const struct gf_worker *worker, uint32_t feeds, uint32_t class)
 {
     for (feeds &= GF_ALL_FEEDS; feeds != 0;) {

@@ -20,6 +20,9 @@ struct gf_feed_change {
 enum gf_feed_detail gf_feed_hints_add(struct gf_key_edit *edit, uint32_t feeds,
                                       const struct gf_feed_change *change);
 
+/* gf_feed_hints_wanted - one of these feeds wants changes of this class. */
+bool gf_feed_hints_wanted(const struct gf_worker *worker, uint32_t feeds, uint32_t class);
+
 /* gf_feed_hints_want_values - one of `feeds` wants them for this class. */
 bool gf_feed_hints_want_values(const struct gf_worker *worker, uint32_t feeds, uint32_t class);
 

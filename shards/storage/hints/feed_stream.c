@@ -4,13 +4,22 @@
 #include "core/text.h"
 #include "modules/keyspace/stub.h"
 #include "modules/streams/stream.h"
+#include "shards/base/partitions/release.h"
 #include "shards/base/placement/local_map.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/storage/hints/hints.h"
+#include "shards/storage/memory/usage.h"
 #include "shards/worker.h"
 
 #define FLUSH_FIELD GF_BYTES("flush") /* the receipt of partitions that have none of their own */
 #define XADD_WORDS_MAX 18
+#define MAXMEMORY_PART 8u /* for the streams without a limit of their own */
+#define FULL_PART 16u     /* of its size: a stream so near it grows no more */
+#define OVER_PART 32  /* of maxmemory: on a node that is further over it, the share shrinks ... */
+#define OVER_FACTOR 4 /* ... by so many times the rest */
+#define TRIM_BLOCKS_MAX 256u /* of one trim: about 0.1 ms */
+#define TRIM_ENTRIES_MAX 25600u
 
 static const char *const detail_names[GF_FEED_DETAILS_COUNT] = {
     [GF_FEED_VALUE] = "value", [GF_FEED_JSON] = "json",   [GF_FEED_COMMAND] = "command",
@@ -58,7 +67,7 @@ static void pair_add(struct xadd *xadd, const char *name, struct gf_bytes value)
     xadd->words[xadd->count++] = value;
 }
 
-/* Adds the fields to the beginning of an XADD, and runs it. */
+/* Adds the fields to the beginning of a command, and runs it. */
 static bool xadd_run(struct gf_key_edit *stream, struct xadd *xadd, struct gf_bytes key,
                      const struct gf_feed_record *record)
 {
@@ -75,20 +84,98 @@ static bool xadd_run(struct gf_key_edit *stream, struct xadd *xadd, struct gf_by
     return gf_key_edit_run(stream, 0, xadd->words, xadd->count).data[0] != '-';
 }
 
-bool gf_feed_stream_add(struct gf_key_edit *stream, const struct gf_destination *feed,
-                        struct gf_bytes key, const struct gf_feed_record *record)
+bool gf_feed_stream_add(struct gf_key_edit *stream, struct gf_bytes key,
+                        const struct gf_feed_record *record)
 {
-    char length[GF_I64_TEXT_MAX];
     struct xadd xadd;
 
     xadd.count = 0;
     pair_add(&xadd, "XADD", stream->key);
-    if (feed->length_max > 0) {
-        pair_add(&xadd, "MAXLEN", GF_BYTES("~"));
-        xadd.words[xadd.count++] = gf_bytes_of_u64(length, feed->length_max);
-    }
     xadd.words[xadd.count++] = GF_BYTES("*");
     return xadd_run(stream, &xadd, key, record);
+}
+
+/* ---- its limits ------------------------------------------------------------------------------ */
+
+const struct gf_stream *gf_feed_stream_of(const struct gf_key_edit *edit)
+{
+    const struct gf_object *object = gf_key_edit_peek(edit, 0, edit->cause.now_ms);
+
+    return object && gf_object_type(object) == GF_TYPE_STREAM && gf_object_is_structure(object)
+               ? gf_object_pointer(object)
+               : NULL;
+}
+
+/* The feeds without a limit of their own divide the share. */
+static uint64_t size_max_of(const struct gf_worker *worker, const struct gf_destination *feed)
+{
+    uint32_t count = 0;
+
+    if (feed->has_own_limit || worker->settings.maxmemory == 0)
+        return feed->size_max ?: UINT64_MAX;
+    for (uint32_t feeds = gf_hints_defined(worker) & GF_ALL_FEEDS; feeds != 0;)
+        count += !gf_hints_destination(worker, gf_destinations_pop(&feeds))->has_own_limit;
+    return worker->settings.maxmemory / MAXMEMORY_PART / (count ?: 1);
+}
+
+/* Other nodes go on taking writes while the stream's own refuses them. */
+static uint64_t size_to_keep(const struct gf_worker *worker, const struct gf_destination *feed)
+{
+    uint64_t size = size_max_of(worker, feed);
+    int64_t over;
+
+    if (feed->has_own_limit || !worker->memory_is_over || !gf_maxmemory_is_binding(worker))
+        return size;
+    over = -gf_usage_room(worker) - gf_usage_limit(worker) / OVER_PART;
+    return size - (uint64_t)gf_at_most(gf_at_least(over, 0) * OVER_FACTOR,
+                                       (int64_t)(size - size / FULL_PART));
+}
+
+bool gf_feed_stream_grows_unshared(const struct gf_key_edit *edit,
+                                   const struct gf_destination *feed)
+{
+    const struct gf_worker *worker = edit->cause.worker;
+    const struct gf_stream *stream = gf_feed_stream_of(edit);
+    uint64_t size_max = size_max_of(worker, feed);
+
+    return feed->has_own_limit && stream &&
+           stream->size > worker->settings.maxmemory / MAXMEMORY_PART / GF_FEEDS_MAX &&
+           stream->size < size_max - size_max / FULL_PART &&
+           stream->length < (feed->length_max ?: UINT64_MAX);
+}
+
+void gf_feed_stream_trim(struct gf_key_edit *edit, const struct gf_destination *feed)
+{
+    struct gf_worker *worker = edit->cause.worker;
+    const struct gf_stream *stream = gf_feed_stream_of(edit);
+    const struct gf_feed_record gap = {
+        .id = gf_worker_seed(worker), .time_ms = edit->cause.now_ms, .event = GF_BYTES("gap")};
+    char text[GF_I64_TEXT_MAX];
+    struct xadd xtrim = {.words = {GF_BYTES("XTRIM"),
+                                   edit->key,
+                                   GF_BYTES("MAXLEN"),
+                                   GF_BYTES("~"),
+                                   {0},
+                                   GF_BYTES("LIMIT"),
+                                   GF_BYTES("0"),
+                                   GF_BYTES("GAP")},
+                         .count = 8};
+    uint64_t length;
+
+    if (!stream)
+        return;
+    length = gf_lesser(gf_stream_length_within(stream, size_to_keep(worker, feed), TRIM_BLOCKS_MAX),
+                       feed->length_max ?: UINT64_MAX);
+    if (stream->length - length > TRIM_ENTRIES_MAX)
+        length = stream->length - TRIM_ENTRIES_MAX;
+    if (!gf_stream_would_lose_entries(stream, length))
+        return;
+    xtrim.words[4] = gf_bytes_of_u64(text, length);
+    if (worker->limits.stream_counts_trimmed &&
+        gf_view_has_version(&worker->view, GF_RELEASE_GAP_VERSION))
+        (void)xadd_run(edit, &xtrim, GF_BYTES(""), &gap); /* or the next delivery trims */
+    else
+        (void)gf_key_edit_run(edit, 0, xtrim.words, xtrim.count - 1);
 }
 
 bool gf_feed_stream_is_read(const struct gf_worker *worker, const struct gf_command *command,
@@ -105,11 +192,9 @@ bool gf_feed_stream_is_read(const struct gf_worker *worker, const struct gf_comm
 
 struct gf_id gf_feed_stream_last_id(const struct gf_key_edit *edit)
 {
-    const struct gf_object *object = gf_key_edit_peek(edit, 0, edit->cause.now_ms);
+    const struct gf_stream *stream = gf_feed_stream_of(edit);
 
-    if (!object || gf_object_type(object) != GF_TYPE_STREAM || !gf_object_is_structure(object))
-        return GF_ID_MIN;
-    return ((const struct gf_stream *)gf_object_pointer(object))->last_id;
+    return stream ? stream->last_id : GF_ID_MIN;
 }
 
 /* ---- flushes --------------------------------------------------------------------------------- */

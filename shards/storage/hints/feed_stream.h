@@ -15,9 +15,11 @@
 #include "shards/storage/hints/feed_record.h"
 #include "shards/storage/hints/key_edit.h"
 
+struct gf_stream;
+
 #define GF_FEED_TOKEN_SIZE 8u /* the first bytes of a receipt; all zero in the beginning */
 
-/* In these three, `stream` edits the feed's stream. */
+/* In these, `stream` edits the feed's stream. */
 
 /* gf_feed_stream_receipt - valid until the edit's next run. `partition` is its number, as text. */
 struct gf_bytes gf_feed_stream_receipt(struct gf_key_edit *stream, struct gf_bytes partition);
@@ -25,8 +27,19 @@ void gf_feed_stream_set_receipt(struct gf_key_edit *stream, struct gf_bytes part
                                 struct gf_bytes receipt);
 
 /* gf_feed_stream_add - makes an entry. false: the edit's reply has the error. */
-bool gf_feed_stream_add(struct gf_key_edit *stream, const struct gf_destination *feed,
-                        struct gf_bytes key, const struct gf_feed_record *record);
+bool gf_feed_stream_add(struct gf_key_edit *stream, struct gf_bytes key,
+                        const struct gf_feed_record *record);
+
+/* gf_feed_stream_trim - to its limits, or to its share of maxmemory. Readers that lose entries find
+ * a `gap` in their place, unless an older release must be able to apply the log. */
+void gf_feed_stream_trim(struct gf_key_edit *edit, const struct gf_destination *feed);
+
+/* gf_feed_stream_grows_unshared - new entries would take memory beyond the share of feeds. */
+bool gf_feed_stream_grows_unshared(const struct gf_key_edit *edit,
+                                   const struct gf_destination *feed);
+
+/* gf_feed_stream_of - whatever stream the edit's key holds in memory; or NULL. */
+const struct gf_stream *gf_feed_stream_of(const struct gf_key_edit *edit);
 
 /* gf_feed_stream_is_read - the command may show entries of a feed. Its answer then waits for the
  * commit: a reader that went on from an entry that is undone could pass those that replace it. */

@@ -4,8 +4,11 @@
 #include "core/alloc.h"
 #include "modules/keyspace/cursor.h"
 #include "modules/sites/sites.h"
+#include "modules/streams/stream.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/storage/hints/feed_hint.h"
+#include "shards/storage/hints/feed_stream.h"
 #include "shards/storage/hints/hints.h"
 #include "shards/worker.h"
 
@@ -241,12 +244,43 @@ static void tally_tick(struct tally *tally)
         tally->moved_ns = worker->core->now_ns;
 }
 
+void gf_survey_stream(const struct gf_key_edit *edit, uint32_t index)
+{
+    const struct gf_stream *stream = gf_feed_stream_of(edit);
+
+    gf_figure_store(&edit->cause.worker->server->stream_sizes[index],
+                    stream ? (int64_t)(stream->size - stream->disk_size) : 0);
+}
+
+/* Clients trim and delete it, too. */
+static void stream_tick(struct gf_worker *worker, uint32_t index)
+{
+    const struct gf_destination *feed =
+        index == GF_SITE_INDEX ? NULL : gf_hints_destination(worker, index);
+    const struct gf_router *router = &worker->server->router;
+    uint16_t id = feed ? (uint16_t)gf_router_partition(router, feed->stream) : 0;
+    const struct gf_edit_cause cause = {.worker = worker};
+    struct gf_key_edit edit;
+
+    if (router->owners[id] != worker->core->id || gf_locks_is_away(&worker->locks, id))
+        return;
+    if (!feed || !gf_hints_is_served(worker, id)) {
+        gf_figure_store(&worker->server->stream_sizes[index], 0);
+        return;
+    }
+    gf_key_edit_init(&edit, &cause, feed->stream);
+    gf_survey_stream(&edit, index);
+    gf_key_edit_deinit(&edit);
+}
+
 void gf_survey_tick(struct gf_worker *worker)
 {
     if (!worker->destinations && !worker->hints->survey)
         return;
-    for (uint32_t i = 0; i < GF_DESTINATIONS_MAX; i++)
+    for (uint32_t i = 0; i < GF_DESTINATIONS_MAX; i++) {
         tally_tick(&survey_of(worker)->tallies[i]);
+        stream_tick(worker, i);
+    }
 }
 
 uint64_t gf_survey_horizon_ms(const struct gf_worker *worker, uint16_t partition, uint32_t index)

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct gf_key_edit;
 struct gf_partition;
 struct gf_worker;
 
@@ -17,6 +18,9 @@ void gf_survey_tick(struct gf_worker *worker);
 /* gf_survey_add - a destination's hints in a partition at hand have grown, or shrunk. */
 void gf_survey_add(struct gf_worker *worker, struct gf_partition *partition, uint32_t index,
                    int64_t size);
+
+/* gf_survey_stream - the stream of this feed, which `edit` is for, has changed. */
+void gf_survey_stream(const struct gf_key_edit *edit, uint32_t index);
 
 /* gf_survey_limit - bytes that the node may hold for one destination. */
 uint64_t gf_survey_limit(const struct gf_worker *worker);

@@ -24,6 +24,7 @@
 
 struct visit {
     struct gf_worker *worker;
+    struct gf_keyspace *keyspace;
     uint64_t end;                    /* bytes for the disk: then it is enough */
     uint64_t stop;                   /* cursor of the next key that is locked, large or cold */
     uint64_t last;                   /* cursor of the key before; 0: none */
@@ -89,6 +90,8 @@ static bool visit_key(void *context, struct gf_object *object)
         visit->is_cold = true;
         return false;
     }
+    if (cursor != visit->last) /* a failure ends a node with a log */
+        object = gf_stub_load_long(visit->keyspace, object);
     memory = gf_object_is_stub(object) ? gf_object_memory(object) + gf_object_cold_size(object)
                                        : object_memory(visit, object);
     if (cursor != visit->last && !gf_object_is_stub(object) &&
@@ -174,6 +177,7 @@ static void keys_write(struct gf_worker *worker, struct gf_keyspace *keyspace, u
     uint32_t elements = (uint32_t)worker->settings.command_slice_elements;
     uint64_t from = walk->cursor;
     struct visit visit = {.worker = worker,
+                          .keyspace = keyspace,
                           .end = gf_journal_waiting(worker->durable.journal) + SCAN_SIZE,
                           .stop = stop,
                           .last = written ? from : 0,

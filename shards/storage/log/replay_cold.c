@@ -86,6 +86,21 @@ static void look_fired(struct gf_timer *timer)
     fiber_wake(gf_container(timer, struct gf_replay_fiber, look));
 }
 
+/* A start takes no locks, so a value could go to disk under the step that has paused in it. */
+bool gf_replay_rest(struct gf_worker *worker, bool in_key)
+{
+    struct gf_replay_fiber *fiber = fiber_of(worker);
+
+    if (!fiber || *fiber->stack != worker->core->fiber || (in_key && gf_loading_is_on(worker)))
+        return false;
+    fiber->look.fired = look_fired;
+    gf_timer_start(worker->core, &fiber->look, GF_COLD_LOOK_NS);
+    gf_heap_pin(worker->heap);
+    fiber_wait(worker, fiber);
+    gf_heap_unpin(worker->heap);
+    return true;
+}
+
 void gf_replay_await_room(struct gf_worker *worker)
 {
     struct gf_replay_fiber *fiber = fiber_of(worker);
@@ -195,6 +210,7 @@ struct range {
     struct gf_worker *worker;
     struct gf_fetch *fetch;
     uint64_t to;
+    bool skips_long;
 };
 
 static bool range_visit(void *context, struct gf_object *object)
@@ -204,12 +220,13 @@ static bool range_visit(void *context, struct gf_object *object)
 
     if (gf_cursor_of(hash) >= range->to)
         return false;
-    gf_fetch_add(range->worker, range->fetch, object);
+    if (!range->skips_long || !gf_object_is_long_stub(object))
+        gf_fetch_add(range->worker, range->fetch, object);
     return range->fetch->size < AHEAD_SIZE;
 }
 
 void gf_replay_await_range(struct gf_worker *worker, struct gf_keyspace *keyspace, uint64_t from,
-                           uint64_t to, uint64_t now_ms)
+                           uint64_t to, uint64_t now_ms, bool skips_long)
 {
     struct gf_replay_fiber *fiber = fiber_of(worker);
 
@@ -217,7 +234,7 @@ void gf_replay_await_range(struct gf_worker *worker, struct gf_keyspace *keyspac
         return;
     gf_fetch_end(&fiber->fetch);
     (void)gf_keyspace_scan_while(keyspace, from, RANGE_KEYS, now_ms, range_visit,
-                                 &(struct range){worker, &fiber->fetch, to});
+                                 &(struct range){worker, &fiber->fetch, to, skips_long});
     fetch_await(worker, fiber);
 }
 

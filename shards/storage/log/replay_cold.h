@@ -36,13 +36,17 @@ struct gf_replay_fiber {
 /* gf_replay_await_room - between two steps. Objects may move. */
 void gf_replay_await_room(struct gf_worker *worker);
 
+/* gf_replay_rest - a moment for the disk, within a step. false: no replay runs that can wait.
+ * in_key: the caller is in the middle of a value that the keyspace has. */
+bool gf_replay_rest(struct gf_worker *worker, bool in_key);
+
 /* gf_replay_await_values - before the command that `reader` has just read. */
 void gf_replay_await_values(struct gf_worker *worker, const struct gf_entry_reader *reader,
                             const struct gf_command *row);
 
 /* gf_replay_await_range - before a walk over the cursors from `from` up to `to`. */
 void gf_replay_await_range(struct gf_worker *worker, struct gf_keyspace *keyspace, uint64_t from,
-                           uint64_t to, uint64_t now_ms);
+                           uint64_t to, uint64_t now_ms, bool skips_long);
 
 /* gf_replay_note_ahead - gf_read_ahead has read a step. Its value joins an earlier step's read. */
 void gf_replay_note_ahead(struct gf_worker *worker, enum gf_entry_result step);

@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "modules/keyspace/pieces.h"
 #include "shards/server.h"
+#include "shards/storage/cold/cold.h"
 #include "shards/storage/log/record.h"
 #include "shards/storage/log/replay.h"
 #include "shards/storage/memory/background.h"
@@ -69,6 +70,7 @@ bool gf_replay_piece(struct gf_worker *worker, uint16_t partition,
                        &draft->loaded))
         return false;
     draft->is_complete = piece->is_last;
+    (void)gf_cold_relieve(worker, &draft->loaded.value);
     return true;
 }
 

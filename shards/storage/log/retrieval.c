@@ -112,7 +112,7 @@ static void key_take(struct run *run, uint32_t db, struct gf_bytes key)
     if (run->worker->cold) {
         gf_replay_await_room(run->worker);
         gf_replay_await_range(run->worker, keyspace, gf_cursor_of(hash), gf_cursor_of(hash) + 1,
-                              now_ms);
+                              now_ms, false);
     }
     object = gf_keyspace_peek(keyspace, hash, key, now_ms);
     gf_fetch_end(&run->replay.fetch);

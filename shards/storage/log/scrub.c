@@ -8,6 +8,7 @@
 #include "core/hash.h"
 #include "modules/keys/digest.h"
 #include "modules/keyspace/cursor.h"
+#include "modules/keyspace/heap.h"
 #include "modules/keyspace/stub.h"
 #include "shards/base/placement/directory.h"
 #include "shards/storage/log/dispute.h"
@@ -97,7 +98,9 @@ static bool sum_visit(void *context, struct gf_object *object)
     if (cursor_of(sum->digest.context, object) >= sum->step->to)
         return false;
     sum->next = sum->step->part;
-    opened = gf_stub_open(sum->keyspace, object);
+    opened = sum->next.form != 0 && gf_object_is_long_stub(object)
+                 ? object
+                 : gf_stub_open(sum->keyspace, object);
     sum->total += gf_digest_key(&sum->digest, opened, &sum->next);
     gf_stub_close(sum->keyspace, object, opened);
     return true;
@@ -113,6 +116,7 @@ static struct sum sum_of(struct gf_keyspace *keyspace, const union step *step, u
     if (!keyspace)
         return sum;
     sum.digest.context = gf_keyspace_context_of(keyspace);
+    sum.digest.stubs = gf_worker_of(gf_core_here())->heap->stubs;
     do {
         cursor =
             gf_keyspace_scan_while(keyspace, cursor, SCAN_KEYS, sum.digest.now_ms, sum_visit, &sum);
@@ -143,7 +147,8 @@ static void step_compare(struct gf_worker *worker, uint16_t partition, const uni
     uint64_t found[2] = {htole64(step->from)};
 
     if (worker->cold && keyspace)
-        gf_replay_await_range(worker, keyspace, step->from, step->to, seen->now_ms + MARGIN_MS);
+        gf_replay_await_range(worker, keyspace, step->from, step->to, seen->now_ms + MARGIN_MS,
+                              step->part.form != 0);
     found[1] = htole64(sum_of(keyspace, step, seen->now_ms, worker->replay.pace).total);
     if (is_first(step, seen->db))
         *opinion = (struct gf_opinion){.pass = gf_opinion_pass_of(seen->now_ms)};

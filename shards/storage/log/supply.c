@@ -3,6 +3,7 @@
 
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/keyspace/stub.h"
 #include "raft/journal.h"
 #include "shards/server.h"
 #include "shards/storage/cold/fetch.h"
@@ -103,6 +104,7 @@ bool gf_supply_large(struct gf_worker *worker, const struct gf_supply_range *ran
 
     if (!range_has(range, range->db, hash))
         return true;
+    object = gf_stub_load_long(keyspace, object);
     if (!gf_compact_keys_need_pieces(worker, object)) {
         gf_record_object(worker, range->partition, range->db, object);
     } else if (!tap) {

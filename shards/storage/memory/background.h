@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "core/driver.h"
+#include "shards/storage/memory/databases.h"
 
 struct gf_keyspace;
 struct gf_worker;
@@ -26,6 +27,7 @@ struct gf_background {
     uint64_t evictable;            /* the sum of gf_partition.evictable */
     uint64_t expire_paused;        /* DEBUG SET-ACTIVE-EXPIRE 0 */
     uint64_t writes_wait_until_ns; /* for the indexes to catch up (indexes/backlog.h) */
+    struct gf_databases databases; /* with evictable keys */
     struct gf_keyspace *const **included; /* gf_eviction_include, by partition; or NULL; owned */
     struct gf_activity *activity;         /* owned */
     struct gf_defrag *defrag;             /* NULL until its first round; owned */

@@ -464,6 +464,13 @@ bool gf_defrag_brings_room(struct gf_worker *worker)
     return !defrag || defrag->stalled_ticks < STALLED_TICKS_MAX || !round_stalls(defrag);
 }
 
+bool gf_defrag_is_awaited(const struct gf_worker *worker)
+{
+    struct stage stage = worker->server->rounds->stage;
+
+    return stage.phase != PHASE_IDLE && worker->server->rounds->is_awaited;
+}
+
 void gf_defrag_stop(struct gf_worker *worker)
 {
     struct gf_rounds *rounds = worker->server->rounds;

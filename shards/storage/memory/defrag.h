@@ -31,6 +31,9 @@ void gf_defrag_tick(struct gf_worker *worker);
  * round, which it begins if need be. They should until rounds are in vain, or one stands still. */
 bool gf_defrag_brings_room(struct gf_worker *worker);
 
+/* gf_defrag_is_awaited - a round is under way for which writes wait. It has its own deadline. */
+bool gf_defrag_is_awaited(const struct gf_worker *worker);
+
 /* gf_defrag_counted_size - how many of these bytes beyond the accounts count towards the limit. It
  * is at most gf_footprint_outside_size_max, and less after rounds that writes have waited for. */
 int64_t gf_defrag_counted_size(const struct gf_worker *worker, int64_t outside);

@@ -6,6 +6,8 @@
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/merit.h"
 #include "modules/keyspace/stub.h"
+#include "modules/keyspace/uses.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/storage/memory/activity.h"
 #include "shards/storage/memory/background.h"
@@ -13,7 +15,7 @@
 #include "shards/storage/memory/shortage.h"
 #include "shards/worker.h"
 
-#define STUCK_TICKS_MAX 10
+#define STUBS_PART 8           /* of maxmemory: fewer stubs are not worth their keys */
 #define UPKEEP_TICKS 10        /* a second */
 #define UPKEEP_PARTITIONS 128u /* in that time, at most */
 #define STEP_TRIES 64          /* candidates of one step, about 0.1 ms */
@@ -54,25 +56,24 @@ static struct gf_keyspace *const *included_of(const struct gf_worker *worker, ui
 
 static uint32_t own_count(const struct gf_worker *worker)
 {
-    return worker->owned_count * worker->maxmemory.databases_used;
+    return worker->owned_count * worker->background->databases.count;
 }
 
-/* Keyspaces of this core by number: database by database, so that the databases in use are the
- * first numbers. The included ones follow in the same order. */
+/* Keyspaces of this core by number, database by database. The included ones follow in the same
+ * order. */
 static struct gf_keyspace *evict_at(void *context, uint32_t index)
 {
     struct gf_worker *worker = context;
+    const struct gf_databases *used = &worker->background->databases;
     uint16_t id = worker->owned[index % worker->owned_count];
-    uint32_t db = index / worker->owned_count;
-    uint32_t used = worker->maxmemory.databases_used;
+    uint32_t place = index / worker->owned_count;
+    struct gf_keyspace *const *databases =
+        place < used->count ? worker->partitions[id]->databases : included_of(worker, id);
 
-    if (gf_shortage_spares(worker, id) || !gf_locks_let_tidy(&worker->locks, id))
+    if (gf_shortage_spares(worker, id) || !gf_locks_let_tidy(&worker->locks, id) || !databases ||
+        place >= 2 * used->count || gf_eviction_spares(worker, used->numbers[place % used->count]))
         return NULL;
-    if (db >= 2 * used || gf_eviction_spares(worker, db < used ? db : db - used))
-        return NULL;
-    if (db < used)
-        return worker->partitions[id]->databases[db];
-    return included_of(worker, id) ? included_of(worker, id)[db - used] : NULL;
+    return databases[used->numbers[place % used->count]];
 }
 
 static bool evict_is_used(void *context, uint32_t index, uint64_t hash)
@@ -92,48 +93,100 @@ static size_t evict_expire(void *context, uint32_t index, const struct gf_victim
     return gf_expiry_reclaim_key(worker, worker->owned[index % worker->owned_count], victim);
 }
 
-/* Raises `used` beyond the highest of these databases. */
-static uint64_t keys_count(const struct gf_worker *worker, struct gf_keyspace *const *databases,
-                           uint32_t *used)
+uint64_t gf_eviction_count_in(const struct gf_worker *worker, uint32_t db,
+                              const struct gf_keyspace *keyspace)
 {
-    uint64_t count = 0;
-
-    for (uint32_t db = 0; databases && db < worker->settings.databases; db++) {
-        if (!databases[db] || gf_eviction_spares(worker, db))
-            continue;
-        count += gf_evictor_count(&worker->maxmemory.evictor, databases[db]);
-        if (db >= *used)
-            *used = db + 1;
-    }
-    return count;
+    if (!keyspace || gf_eviction_spares(worker, db) || (db == 0 && worker->maxmemory.keeps_db_0))
+        return 0;
+    return gf_evictor_count(&worker->maxmemory.evictor, keyspace);
 }
 
-static void partition_count(struct gf_worker *worker, struct gf_partition *partition,
-                            uint32_t *used)
+static uint64_t keys_count(struct gf_worker *worker, struct gf_keyspace *const *databases)
 {
-    partition->evictable = keys_count(worker, partition->databases, used) +
-                           keys_count(worker, included_of(worker, partition->id), used);
+    uint64_t sum = 0;
+
+    for (uint32_t db = 0; databases && db < worker->settings.databases; db++) {
+        uint64_t count = gf_eviction_count_in(worker, db, databases[db]);
+
+        if (count > 0)
+            (void)gf_databases_add(&worker->background->databases, db);
+        sum += count;
+    }
+    return sum;
+}
+
+static void partition_count(struct gf_worker *worker, struct gf_partition *partition)
+{
+    partition->evictable = keys_count(worker, partition->databases) +
+                           keys_count(worker, included_of(worker, partition->id));
+}
+
+/* Evicting a stub frees its place in the file, but next to no memory. */
+static bool spares_stubs(const struct gf_worker *worker)
+{
+    const struct gf_stub_store *store = worker->heap->stubs;
+
+    return store && !store->is_full &&
+           gf_stubs_size(store) < worker->settings.maxmemory / STUBS_PART / worker->core->count;
+}
+
+/* Under other policies, it is not known how many of the stubs were counted. */
+static uint64_t less_stubs(const struct gf_worker *worker, uint64_t keys)
+{
+    if (!spares_stubs(worker) || !gf_eviction_takes_all(worker) || worker->maxmemory.shortage)
+        return keys;
+    return gf_less(keys, gf_figure_load(&worker->heap->stubs->keys_count));
+}
+
+static void keys_publish(struct gf_worker *worker)
+{
+    gf_figure_store(&worker->maxmemory.keys,
+                    (int64_t)less_stubs(worker, worker->background->evictable));
 }
 
 /* A partition that is away counts as it did the last time: another core may be changing it. */
-void gf_eviction_count(struct gf_worker *worker)
+static void keys_count_all(struct gf_worker *worker)
 {
-    uint32_t used = 1;
     uint64_t keys = 0;
+    bool has_all = true;
 
+    for (uint32_t i = 0; i < worker->owned_count && has_all; i++)
+        has_all = !gf_locks_is_away(&worker->locks, worker->owned[i]);
+    if (has_all)
+        gf_databases_clear(&worker->background->databases);
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         struct gf_partition *partition = worker->partitions[worker->owned[i]];
-        bool away = gf_locks_is_away(&worker->locks, worker->owned[i]);
 
-        if (!away)
-            partition_count(worker, partition, &used);
-        else if (used < worker->maxmemory.databases_used)
-            used = worker->maxmemory.databases_used;
+        if (!gf_locks_is_away(&worker->locks, worker->owned[i]))
+            partition_count(worker, partition);
         keys += partition->evictable;
     }
-    worker->maxmemory.databases_used = used;
     worker->background->evictable = keys;
-    atomic_store_explicit(&worker->maxmemory.keys, (int64_t)keys, memory_order_relaxed);
+    keys_publish(worker);
+}
+
+/* Returns whether that has changed. */
+static bool database_0_probe(struct gf_worker *worker)
+{
+    bool kept = worker->maxmemory.keeps_db_0;
+
+    worker->maxmemory.keeps_db_0 =
+        !worker->memory_hooks->is_replaying(worker) && gf_ledger_keeps_database_0(worker);
+    if (kept != worker->maxmemory.keeps_db_0)
+        gf_activity_stir_all(worker);
+    return kept != worker->maxmemory.keeps_db_0;
+}
+
+void gf_eviction_count(struct gf_worker *worker)
+{
+    (void)database_0_probe(worker);
+    keys_count_all(worker);
+}
+
+bool gf_eviction_has_keys(const struct gf_worker *worker)
+{
+    return worker->maxmemory.shortage ? gf_shortage_has_keys(worker)
+                                      : gf_pressure_has_keys(worker->server);
 }
 
 static bool has_keys(const struct gf_worker *worker)
@@ -145,8 +198,8 @@ void gf_eviction_count_active(struct gf_worker *worker)
 {
     uint64_t *keys = &worker->background->evictable;
 
-    if (gf_activity_count(worker) == worker->owned_count) {
-        gf_eviction_count(worker);
+    if (database_0_probe(worker) || gf_activity_count(worker) == worker->owned_count) {
+        keys_count_all(worker);
         return;
     }
     for (uint32_t i = 0; (i = gf_activity_next(worker, i)) < worker->owned_count; i++) {
@@ -155,10 +208,10 @@ void gf_eviction_count_active(struct gf_worker *worker)
         if (gf_locks_is_away(&worker->locks, worker->owned[i]))
             continue;
         *keys -= partition->evictable;
-        partition_count(worker, partition, &worker->maxmemory.databases_used);
+        partition_count(worker, partition);
         *keys += partition->evictable;
     }
-    atomic_store_explicit(&worker->maxmemory.keys, (int64_t)*keys, memory_order_relaxed);
+    keys_publish(worker);
 }
 
 static void partition_upkeep(const struct gf_partition *partition, uint64_t now_ms,
@@ -197,13 +250,7 @@ void gf_eviction_tick(struct gf_worker *worker)
     if (worker->settings.maxmemory == 0)
         return;
     gf_eviction_count_active(worker);
-    memory->stuck_ticks = memory->is_stuck ? memory->stuck_ticks + 1 : 0;
-    memory->is_stuck = false;
-}
-
-bool gf_eviction_is_worth_waiting(const struct gf_worker *worker)
-{
-    return has_keys(worker) && worker->maxmemory.stuck_ticks < STUCK_TICKS_MAX;
+    memory->is_stuck = memory->lacks_values = false;
 }
 
 int64_t gf_eviction_data_size(const struct gf_worker *worker)
@@ -214,28 +261,77 @@ int64_t gf_eviction_data_size(const struct gf_worker *worker)
            (store ? (int64_t)atomic_load_explicit(&store->live_size, memory_order_relaxed) : 0);
 }
 
-/* Returns how many keys went. */
-static uint32_t evict(struct gf_worker *worker, int64_t size)
+/* Stubs go for the sake of memory only where they fill it, or no other key is found. */
+static enum gf_victims victims_wanted(const struct gf_worker *worker)
 {
-    int64_t data_goal = gf_eviction_data_size(worker) - size;
-    struct gf_evictor *evictor = &worker->maxmemory.evictor;
-    uint32_t evictions = evictor->evictions;
-    struct gf_evict_source source = {
+    const struct gf_stub_store *store = worker->heap->stubs;
+
+    if (!store || store->is_full)
+        return GF_VICTIMS_ALL;
+    if (spares_stubs(worker) && !worker->maxmemory.shortage)
+        return GF_VICTIMS_IN_MEMORY;
+    return worker->maxmemory.lacks_values ||
+                   (int64_t)gf_stubs_size(store) > gf_core_data_size(worker->core) / 2
+               ? GF_VICTIMS_ALL
+               : GF_VICTIMS_IN_MEMORY;
+}
+
+static struct gf_evict_source source_of(struct gf_worker *worker)
+{
+    return (struct gf_evict_source){
         .at = evict_at,
         .is_used = gf_locks_idle(&worker->locks) ? NULL : evict_is_used,
         .expire = evict_expire,
         .context = worker,
         .count = own_count(worker) * (worker->background->included ? 2 : 1),
     };
+}
+
+uint64_t gf_eviction_coldness_ms(struct gf_worker *worker)
+{
+    struct gf_evictor *evictor = &worker->maxmemory.evictor;
+    struct gf_evict_source source = source_of(worker);
+    uint64_t now_ms = gf_core_now_ms(worker->core), seed = gf_worker_seed(worker);
+    struct gf_victim victim;
+
+    gf_evictor_want(evictor, GF_VICTIMS_IN_MEMORY);
+    for (uint32_t i = 0;
+         i < STEP_TRIES && gf_evictor_next(evictor, &source, &seed, now_ms, &victim); i++) {
+        struct gf_table_place place;
+        const struct gf_object *object = gf_victim_object(&victim, evictor->policy, now_ms, &place);
+
+        if (object && !gf_object_is_stub(object)) {
+            gf_evictor_put_back(evictor);
+            return gf_object_coldness_ms(gf_keyspace_context_of(victim.keyspace), object, now_ms);
+        }
+    }
+    return 0;
+}
+
+/* Bytes of what is short: the memory, and the file too if it is full. */
+static int64_t short_size(const struct gf_worker *worker)
+{
+    return worker->heap->stubs && worker->heap->stubs->is_full ? gf_eviction_data_size(worker)
+                                                               : gf_core_data_size(worker->core);
+}
+
+/* Returns how many keys went. */
+static uint32_t evict(struct gf_worker *worker, int64_t size)
+{
+    int64_t goal = short_size(worker) - size;
+    struct gf_evictor *evictor = &worker->maxmemory.evictor;
+    uint32_t evictions = evictor->evictions;
+    struct gf_evict_source source = source_of(worker);
     struct gf_evict_goal one = {.size = 1, .budget = 1, .now_ms = gf_core_now_ms(worker->core)};
 
+    gf_evictor_want(evictor, victims_wanted(worker));
     for (uint32_t i = 0; i < STEP_TRIES; i++) {
         uint32_t tries = evictor->tries;
 
         one.seed = gf_worker_seed(worker);
         (void)gf_evictor_run(evictor, &source, &one);
         if (evictor->tries == tries || gf_heap_has_retired(worker->heap) ||
-            gf_eviction_data_size(worker) <= data_goal)
+            short_size(worker) <= goal)
             break;
     }
     return evictor->evictions - evictions;
@@ -255,8 +351,7 @@ bool gf_eviction_step(struct gf_worker *worker, int64_t size)
         return false;
     count = evict(worker, (size < STEP_SIZE ? size : STEP_SIZE) + STEP_SLACK);
     worker->maxmemory.is_stuck = count == 0;
-    if (count > 0)
-        worker->maxmemory.stuck_ticks = 0;
+    worker->maxmemory.lacks_values |= count == 0;
     worker->counters.keys_evicted += count - (worker->counters.keys_expired - expired);
     atomic_fetch_sub_explicit(&worker->maxmemory.keys, count, memory_order_relaxed);
     if (count == 0 || !has_keys(worker))

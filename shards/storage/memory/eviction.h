@@ -32,9 +32,16 @@ void gf_eviction_count_active(struct gf_worker *worker);
 
 void gf_eviction_tick(struct gf_worker *worker);
 
-/* gf_eviction_is_worth_waiting - after a step that found no key: there are some, which are locked
- * or were missed by chance, and that has not lasted for a second. */
-bool gf_eviction_is_worth_waiting(const struct gf_worker *worker);
+/* gf_eviction_count_in - those of one keyspace, served or followed. It may be NULL. */
+uint64_t gf_eviction_count_in(const struct gf_worker *worker, uint32_t db,
+                              const struct gf_keyspace *keyspace);
+
+/* gf_eviction_has_keys - the node has some, as far as its cores have counted. */
+bool gf_eviction_has_keys(const struct gf_worker *worker);
+
+/* gf_eviction_coldness_ms - gf_object_coldness_ms of the value in memory that would be evicted
+ * next; or 0. */
+uint64_t gf_eviction_coldness_ms(struct gf_worker *worker);
 
 /* gf_eviction_data_size - bytes of this core's data, in memory and on disk. */
 int64_t gf_eviction_data_size(const struct gf_worker *worker);

@@ -200,10 +200,7 @@ static void core_search(struct search *search)
 
 static bool can_evict(const struct gf_worker *worker)
 {
-    if (worker->maxmemory.evictor.policy == GF_NOEVICTION)
-        return false;
-    return worker->maxmemory.shortage ? gf_shortage_has_keys(worker)
-                                      : gf_pressure_has_keys(worker->server);
+    return worker->maxmemory.evictor.policy != GF_NOEVICTION && gf_eviction_has_keys(worker);
 }
 
 static uint64_t core_buckets_count(const struct gf_worker *worker)

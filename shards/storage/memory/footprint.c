@@ -26,7 +26,7 @@
 /* Parts of maxmemory, for all cores together. */
 #define OUTSIDE_PART 4
 #define OUTSIDE_PART_MAX 2
-#define HOLES_PART 16 /* count beside the code, while values can go to disk */
+#define HOLES_PART 6  /* count beside the code, with values on disk */
 #define BURST_PART 16 /* up to BURST_SIZE for each core */
 #define TURN_PART 16  /* up to TURN_SIZE for each core */
 #define RECEIVE_PART 32
@@ -91,7 +91,7 @@ uint64_t gf_footprint_outside_size_max(const struct gf_worker *worker)
     uint64_t limit = worker->settings.maxmemory;
     uint64_t size = gf_footprint_usual_outside_size(worker);
 
-    if (gf_pressure_may_spill(worker))
+    if (worker->settings.cold_size > 0)
         size += limit / HOLES_PART;
     size = gf_lesser(gf_lesser(size, limit / OUTSIDE_PART_MAX), gf_less(limit, WORKING_SIZE));
     return size > limit / OUTSIDE_PART ? size : limit / OUTSIDE_PART;

@@ -1,4 +1,4 @@
-/* What memory/ needs from cold/, log/ and requests/, rooms above. worker.c fills in the table. */
+/* What memory/ needs from the rooms above. worker.c fills in the table. */
 #pragma once
 
 #include <stdbool.h>
@@ -13,6 +13,7 @@ enum gf_spill {
     GF_SPILL_BUSY, /* it waits for the disk, and then pokes the background */
     GF_SPILL_FULL, /* the file is: removing keys would help */
     GF_SPILL_NONE, /* no value can go out */
+    GF_SPILL_HOT,  /* the next one is used too much */
 };
 
 struct gf_memory_hooks {
@@ -34,8 +35,10 @@ struct gf_memory_hooks {
     void (*expired)(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);
     /* The same if some may have gone unnoticed. Between commands. */
     void (*announce)(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);
-    /* Moves some values of this core to disk. */
-    enum gf_spill (*spill)(struct gf_worker *worker);
+    /* Moves some values of this core to disk, whose gf_object_coldness_ms is at least so high. */
+    enum gf_spill (*spill)(struct gf_worker *worker, uint64_t coldness_ms);
+    /* The changes that wait for feeds are to be delivered at once. */
+    void (*deliver)(struct gf_worker *worker);
     /* A slice of background work has ended. It may have removed keys. */
     void (*slice_done)(struct gf_worker *worker);
 };

@@ -2,7 +2,10 @@
 #include "shards/storage/memory/maxmemory.h"
 
 #include "core/core.h"
+#include "core/extent.h"
 #include "core/reserve.h"
+#include "modules/keyspace/heap.h"
+#include "modules/keyspace/stub.h"
 #include "shards/base/stats/bounds.h"
 #include "shards/base/stats/latency.h"
 #include "shards/server.h"
@@ -25,6 +28,8 @@
 #define EXCESS_STEP 1024    /* bytes by which each step of eviction lowers the excess */
 #define SPILL_STEP 16384    /* bytes of a full file of cold values that are evicted at once */
 #define FULL_PERCENT 98     /* the rest may be the buffers of clients that have given up */
+#define STALL_TICKS 15u
+#define READS_PER_MISS 4 /* a miss costs as much as so many reads from disk, at least */
 #define PURGE_SIZE_MIN (4 << 20)
 #define OUTSIZE_MIN (1 << 20)
 
@@ -39,6 +44,8 @@
 #define CROWDED_PART 4        /* in buffers: a client's write waits for its earlier requests */
 #define CROWDED_PART_LARGE 16 /* ... while large requests arrive, which take more when they run */
 #define NEAR_PART 4           /* with less room, what is resident is looked at between ticks */
+#define GAIN_PART 1024        /* less data: room is coming */
+#define KEPT_PART 4        /* more data that cannot go: it is not just buffers that fill a cache */
 #define PURGE_PART 16      /* more outside of the accounts than before: the allocator is purged */
 #define OUTSIZE_PART 32    /* a buffer of this size evicts nothing */
 #define RELIEF_PART_MAX 8  /* that a leader keeps free for the sake of its followers */
@@ -62,10 +69,7 @@ static bool may_free(const struct gf_worker *worker)
 
 static bool has_keys(const struct gf_worker *worker)
 {
-    if (gf_pressure_may_spill(worker))
-        return true;
-    return worker->maxmemory.shortage ? gf_shortage_has_keys(worker)
-                                      : gf_pressure_has_keys(worker->server);
+    return gf_pressure_may_spill(worker) || gf_eviction_has_keys(worker);
 }
 
 /* How many times a write's bytes are in memory after it has run. */
@@ -112,12 +116,27 @@ static void follow_excess(struct gf_worker *worker, int64_t room)
         memory->excess = gf_at_most(memory->excess, gf_usage_limit(worker) / RESERVE_PART - room);
 }
 
-/* Brings this core's view of the node up to date. Returns gf_usage_room. */
+/* Spilling and evicting are one choice. But while values that can go to disk hold half of the data,
+ * no key is evicted. */
+static bool only_spills(const struct gf_worker *worker)
+{
+    return gf_pressure_may_spill(worker) &&
+           (!may_evict(worker) ||
+            worker->maxmemory.ledger.staying_size < gf_core_data_size(worker->core) / 2);
+}
+
+static bool has_full_file(const struct gf_worker *worker)
+{
+    return worker->heap->stubs && worker->heap->stubs->is_full;
+}
+
+/* Brings this core's view of the node up to date. Returns gf_usage_room, plus what is excused. A
+ * value that goes to disk is not lost, so for that nothing is. */
 static int64_t look(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
     bool had_garbage = memory->has_garbage;
-    int64_t room;
+    int64_t room, excused;
     bool is_due;
 
     memory->has_garbage = gf_reclaim_is_pending(worker->server);
@@ -133,6 +152,12 @@ static int64_t look(struct gf_worker *worker)
     }
     if (!memory->has_garbage)
         memory->outside_before = memory->outside;
+    excused = gf_ledger_excused_size(worker, room,
+                                     memory->is_new || memory->excess > 0 || !may_evict(worker) ||
+                                         room > gf_usage_limit(worker) / NEAR_PART);
+    memory->is_overfull = room < -(gf_usage_limit(worker) / WAIT_PART);
+    if (!only_spills(worker) || has_full_file(worker))
+        room += excused;
     follow_excess(worker, room);
     worker->memory_is_over = room < 0;
     worker->heap->slab.is_tight = room < node_reserve(worker);
@@ -162,10 +187,37 @@ static bool is_crowded(const struct gf_worker *worker)
            gf_server_memory_of(worker->server, GF_MEMORY_BUFFERS) > gf_usage_limit(worker) / part;
 }
 
-static bool waits_for_others(const struct gf_worker *worker)
+static bool has_stalled(const struct gf_worker *worker)
+{
+    return worker->maxmemory.waited_ticks >= STALL_TICKS;
+}
+
+/* Rounds of defrag.h have deadlines of their own. */
+static bool waits_for_defrag(const struct gf_worker *worker)
 {
     return worker->core->now_ns < worker->background->writes_wait_until_ns ||
-           gf_shortage_of_followers(worker, GF_SHORTAGE_WAIT | GF_SHORTAGE_HOLES);
+           gf_shortage_of_followers(worker, GF_SHORTAGE_HOLES);
+}
+
+static bool waits_for_room(const struct gf_worker *worker)
+{
+    return worker->maxmemory.is_waiting || gf_shortage_of_followers(worker, GF_SHORTAGE_WAIT);
+}
+
+/* The writes of another server must not be refused. */
+static void stall_follow(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    int64_t size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
+
+    if (waits_for_room(worker) && !waits_for_defrag(worker) && !memory->has_garbage &&
+        !gf_defrag_is_awaited(worker) && !gf_source_clock_is_on(&worker->source_clock) &&
+        size > memory->waited_size - gf_usage_limit(worker) / GAIN_PART) {
+        memory->waited_ticks++;
+        return;
+    }
+    memory->waited_ticks = 0;
+    memory->waited_size = size;
 }
 
 static void set_waiting(struct gf_worker *worker, bool is_waiting)
@@ -174,20 +226,36 @@ static void set_waiting(struct gf_worker *worker, bool is_waiting)
 
     worker->maxmemory.is_waiting = is_waiting && runs_writes;
     worker->attention &= ~(uint32_t)GF_ATTENTION_MEMORY;
-    if (runs_writes && (is_waiting || is_crowded(worker) || waits_for_others(worker)))
+    if (!waits_for_room(worker))
+        worker->maxmemory.waited_ticks = 0;
+    if (runs_writes && (waits_for_room(worker) || is_crowded(worker) || waits_for_defrag(worker)))
         worker->attention |= GF_ATTENTION_MEMORY;
+}
+
+static bool makes_wait(const struct gf_worker *worker)
+{
+    return !gf_list_empty(&worker->maxmemory.passing.waiting) ||
+           (!worker->memory_hooks->follows(worker) && !has_stalled(worker) &&
+            (waits_for_room(worker) || waits_for_defrag(worker)));
+}
+
+uint32_t gf_maxmemory_wait_percent(const struct gf_worker *worker)
+{
+    return (uint32_t)__builtin_popcountll(worker->maxmemory.waits) * 100 / 64;
 }
 
 bool gf_maxmemory_delays(struct gf_worker *worker, bool has_requests)
 {
     set_waiting(worker, worker->maxmemory.is_waiting);
+    if (has_stalled(worker))
+        return false;
     if (worker->maxmemory.is_waiting && gf_pressure_may_spill(worker))
         gf_incident_log(worker, GF_INCIDENT_COLD_SLOW,
                         "values arrive faster than the disk of cold-dir takes them: writes wait");
     else if (worker->maxmemory.is_waiting)
         gf_incident_log(worker, GF_INCIDENT_EVICTION_BEHIND,
                         "eviction falls behind: writes wait until memory is free");
-    return worker->maxmemory.is_waiting || waits_for_others(worker) ||
+    return waits_for_room(worker) || waits_for_defrag(worker) ||
            (has_requests && (worker->attention & GF_ATTENTION_MEMORY));
 }
 
@@ -204,7 +272,7 @@ static void share_room(struct gf_worker *worker, int64_t room)
     room = gf_at_most(room, gf_usage_limit(worker) / CEILING_PART_MAX);
     if (gf_reserve_is_capped())
         room = gf_at_most(room, GF_HEADROOM_STEP);
-    if (is_crowded(worker) || worker->headroom.is_exhausted ||
+    if (is_crowded(worker) || worker->headroom.is_exhausted || has_stalled(worker) ||
         gf_shortage_of_followers(worker, GF_SHORTAGE_MEMORY))
         room = -1;
     worker->memory_ceiling =
@@ -255,25 +323,39 @@ static enum progress evict(struct gf_worker *worker, int64_t missing, bool is_ur
         return PROGRESS_LATER;
     if (gf_maxmemory_evict(worker, share > 0 ? share : missing))
         return PROGRESS_MADE;
-    if (gf_pressure_ask(worker) || gf_eviction_is_worth_waiting(worker))
+    if (gf_pressure_ask(worker) || gf_figure_load(&worker->maxmemory.keys) > 0)
         return PROGRESS_LATER;
     return PROGRESS_NONE;
+}
+
+/* A value goes out unless the key that would be evicted is far colder. */
+static uint64_t spill_coldness_ms(struct gf_worker *worker)
+{
+    return only_spills(worker) || !may_evict(worker)
+               ? 0
+               : gf_eviction_coldness_ms(worker) / READS_PER_MISS;
 }
 
 /* Each core has its own file, so only its own keys can make room there. */
 static enum progress spill(struct gf_worker *worker, bool is_urgent)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
+    bool could_spill = gf_pressure_may_spill(worker), was_full = has_full_file(worker);
     enum gf_spill result;
 
     if (!is_urgent && gf_pressure_spares_values(worker) && gf_pressure_ask(worker))
         return PROGRESS_LATER;
-    result = worker->memory_hooks->spill(worker);
+    result = worker->memory_hooks->spill(worker, spill_coldness_ms(worker));
+    if (result == GF_SPILL_HOT)
+        return PROGRESS_NONE;
     memory->awaits_disk = result == GF_SPILL_BUSY;
     if (result == GF_SPILL_DONE) {
         memory->excess = gf_at_least(memory->excess - EXCESS_STEP, 0);
         return PROGRESS_MADE;
     }
+    if ((result == GF_SPILL_FULL && !was_full) ||
+        (result != GF_SPILL_BUSY && could_spill && !gf_pressure_may_spill(worker)))
+        return PROGRESS_MADE; /* the next look excuses what is passing */
     if (result == GF_SPILL_FULL && may_evict(worker) && !memory->shortage &&
         gf_maxmemory_evict(worker, SPILL_STEP))
         return PROGRESS_MADE;
@@ -321,6 +403,17 @@ static int64_t needed_by(const struct gf_worker *worker, size_t size)
                       gf_usage_limit(worker) / NEEDED_PART_MAX);
 }
 
+/* The log's copies of large values, and their blocks on the way back to the system, are gone in a
+ * moment. Meanwhile no further long request is read (passing.h). */
+static int64_t leaving_size(const struct gf_worker *worker)
+{
+    if (worker->maxmemory.evictor.policy != GF_NOEVICTION || worker->settings.cold_size == 0)
+        return 0;
+    return gf_at_most(gf_usage_outsize(worker->server),
+                      gf_server_memory_of(worker->server, GF_MEMORY_LOG)) +
+           (int64_t)gf_extent_free_size();
+}
+
 static bool make_room(struct gf_worker *worker, size_t size, uint64_t end_ns)
 {
     int64_t needed = needed_by(worker, size);
@@ -343,7 +436,8 @@ static bool make_room(struct gf_worker *worker, size_t size, uint64_t end_ns)
     set_waiting(worker, progress != PROGRESS_NONE && must_wait(worker, room));
     /* `needed` would help, but need not be; unless the words themselves were not counted. */
     if (progress == PROGRESS_NONE)
-        return room >= (gf_usage_is_outsize(worker, (int64_t)size) ? needed : 0);
+        return room + leaving_size(worker) >=
+               (gf_usage_is_outsize(worker, (int64_t)size) ? needed : 0);
     if (room - needed < node_reserve(worker))
         gf_background_poke(worker);
     return true;
@@ -368,6 +462,14 @@ bool gf_maxmemory_make_room(struct gf_worker *worker, size_t size)
     return made;
 }
 
+/* To refuse a write would not empty them, and the next write can evict this one. */
+static bool is_full_of_buffers(const struct gf_worker *worker, size_t size)
+{
+    return gf_eviction_takes_all(worker) && gf_footprint_fits(worker, size) &&
+           gf_server_memory_of(worker->server, GF_MEMORY_DATA) <=
+               gf_usage_limit(worker) / KEPT_PART;
+}
+
 bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
 {
     if (worker->headroom.is_exhausted || !gf_headroom_renew(worker))
@@ -380,14 +482,13 @@ bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
     }
     if (worker->settings.maxmemory == 0)
         return true;
-    /* With no key to evict, it is buffers that fill the memory. To refuse would not empty them, and
-     * the next write can evict this one. */
-    if (gf_maxmemory_make_room(worker, size) ||
-        (gf_eviction_takes_all(worker) && gf_footprint_fits(worker, size) &&
-         gf_server_memory_of(worker->server, GF_MEMORY_DATA) <= gf_usage_limit(worker)))
+    if ((gf_maxmemory_make_room(worker, size) && !has_stalled(worker)) ||
+        is_full_of_buffers(worker, size))
         return true;
     gf_incident_log(worker, GF_INCIDENT_MEMORY_FULL, "maxmemory is reached: writes are refused, %s",
-                    may_evict(worker) ? "no key can be evicted" : "maxmemory-policy is noeviction");
+                    has_stalled(worker) ? "since no room has come for 1.5 s"
+                    : may_evict(worker) ? "no key can be evicted"
+                                        : "maxmemory-policy is noeviction");
     return false;
 }
 
@@ -401,6 +502,8 @@ uint32_t gf_maxmemory_full_percent(const struct gf_worker *worker)
 {
     int64_t limit = gf_usage_limit(worker);
 
+    if (has_stalled(worker))
+        return 100;
     if (limit == 0 || gf_pressure_may_spill(worker) ||
         (worker->maxmemory.evictor.policy != GF_NOEVICTION &&
          (!may_evict(worker) || has_keys(worker))))
@@ -428,17 +531,6 @@ bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size)
            (is_cache && worker->memory_hooks->follows(worker));
 }
 
-/* In a spread cache, reads too take buffers and stacks on several nodes. While nobody writes, keys
- * go for those only as far as the next write would have to wait. */
-static bool may_put_off(const struct gf_worker *worker, int64_t room)
-{
-    const struct gf_maxmemory *memory = &worker->maxmemory;
-
-    return worker->layout.splits_keys && !memory->shortage && may_evict(worker) &&
-           memory->excess == 0 && memory->changes == worker->key_counts.changes &&
-           !must_wait(worker, room);
-}
-
 bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
 {
     enum progress progress;
@@ -450,9 +542,7 @@ bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
         int64_t missing;
 
         room = look(worker);
-        missing = may_put_off(worker, room) ? 0 : node_reserve(worker) - room;
-        if (missing <= 0)
-            worker->maxmemory.changes = worker->key_counts.changes;
+        missing = node_reserve(worker) - room;
         progress = missing > 0 ? step(worker, missing, must_wait(worker, room)) : PROGRESS_NONE;
     } while (progress == PROGRESS_MADE && gf_core_clock_ns(worker->core) < end_ns);
     /* When nothing is left that may go, writes need not wait. */
@@ -460,6 +550,7 @@ bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
     share_room(worker, room);
     return progress == PROGRESS_MADE ||
            (worker->maxmemory.is_waiting && !worker->maxmemory.awaits_disk &&
+            !has_stalled(worker) &&
             !(worker->maxmemory.shortage && worker->maxmemory.has_reclaimed));
 }
 
@@ -596,6 +687,9 @@ void gf_maxmemory_tick(struct gf_worker *worker)
     (void)gf_server_memory(worker->server); /* for its peak */
     gf_footprint_apply(worker);
     gf_eviction_tick(worker);
+    gf_ledger_tick(worker);
+    stall_follow(worker);
+    memory->waits = memory->waits << 1 | makes_wait(worker);
     relief_adjust(worker);
     gf_shortage_look(worker);
     memory->expected = faded(memory->expected);
@@ -625,12 +719,13 @@ void gf_maxmemory_apply(struct gf_worker *worker)
     if (memory->is_new)
         memory->relief = 0;
     memory->limit = worker->settings.maxmemory;
+    memory->ledger.census_changes--;
     worker->core->memory.outsize_min =
         memory->limit == 0
             ? 0
             : (size_t)gf_at_least(gf_usage_limit(worker) / OUTSIZE_PART, OUTSIZE_MIN);
     memory->measured_ns = 0;
-    worker->memory_is_over = false;
+    worker->memory_is_over = memory->is_overfull = false;
     worker->heap->slab.is_tight = false;
     gf_footprint_apply(worker);
     gf_eviction_count(worker);
@@ -644,6 +739,7 @@ void gf_maxmemory_apply(struct gf_worker *worker)
 
 void gf_maxmemory_init(struct gf_worker *worker)
 {
-    worker->maxmemory = (struct gf_maxmemory){.databases_used = 1};
+    worker->maxmemory = (struct gf_maxmemory){0};
+    gf_passing_init(worker);
     gf_heap_set_counter(worker->heap, &worker->maxmemory.retired);
 }

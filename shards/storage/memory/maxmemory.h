@@ -7,6 +7,9 @@
  * the node is far over the limit. Garbage is freed first (reclaim.h): while any core has some, no
  * key is evicted and no write is refused.
  *
+ * No write waits for room that does not come: after 1.5 s in which the data has not shrunk, the
+ * node has *stalled*, and refuses writes until it has room again.
+ *
  * Buffers pass, and an evicted key does not come back. So under a policy that evicts, buffers count
  * for at most a quarter of the limit. An outsize one, of more than a 32nd, does not count at all:
  * it is a copy of one large value on its way to or from a client, the disk or a follower.
@@ -32,7 +35,9 @@
 #include "core/core.h"
 #include "modules/keyspace/evict.h"
 #include "shards/base/settings/settings.h"
+#include "shards/storage/memory/ledger.h"
 #include "shards/storage/memory/overflow.h"
+#include "shards/storage/memory/passing.h"
 
 struct gf_server;
 struct gf_worker;
@@ -40,7 +45,8 @@ struct gf_worker;
 struct gf_maxmemory {
     struct gf_evictor evictor;
     struct gf_database_set spared;
-    uint32_t databases_used;  /* one more than the highest; at the last tick                     */
+    struct gf_ledger ledger;
+    struct gf_passing passing;
     _Atomic int64_t keys;     /* that may be evicted; at the last tick, less those that were     */
     _Atomic uint32_t retired; /* big values that this core has yet to free */
     _Atomic bool may_spill;   /* values could go to disk, at the last try */
@@ -60,14 +66,18 @@ struct gf_maxmemory {
     int64_t arrived;          /* bytes of the largest one that arrived lately                    */
     _Atomic int64_t arriving; /* bytes so far of the largest one that is not complete            */
     _Atomic int64_t copied;   /* bytes of data that are passing copies of values */
-    uint64_t changes;         /* of keys on this core, when the reserve was last free */
+    int64_t waited_size;      /* the node's least data while writes have waited ... */
+    uint32_t waited_ticks;    /* ... and the ticks since then */
+    uint64_t waits;           /* a bit for each tick: gf_maxmemory_wait_percent */
     uint64_t clients_limit;   /* maxmemory-clients: bytes for the node; 0: there is none */
-    uint32_t stuck_ticks;     /* in a row, at which ... */
-    bool is_stuck;            /* ... the last step of eviction found none of the keys */
+    bool is_stuck;            /* the last step of eviction found none of the keys */
+    bool lacks_values;        /* some step since the last tick found none in memory */
+    bool keeps_db_0;          /* gf_ledger_keeps_database_0, at the last count */
     bool is_new;              /* the limit or the policy is, and `excess` is yet to be set */
     bool has_garbage;         /* some core had, at the last look */
     bool is_sparse;           /* garbage has left the allocator with nearly empty pages */
     bool is_waiting;          /* far over the limit: writes wait */
+    bool is_overfull;         /* as far over, with what is excused */
     bool blind;               /* there is no telling what is resident (the simulator)            */
     bool has_reclaimed;       /* the last step found nothing to free without evicting */
 
@@ -105,8 +115,8 @@ void gf_maxmemory_tick(struct gf_worker *worker);
  * wait for it (GF_ATTENTION_MEMORY). false: there is no room, and nothing may go. */
 bool gf_maxmemory_make_room(struct gf_worker *worker, size_t size);
 
-/* gf_maxmemory_admits - the same for a write that runs now. With an allkeys policy it is refused
- * only if it would not fit into an empty server. */
+/* gf_maxmemory_admits - the same for a write that runs now. With an allkeys policy, buffers alone
+ * do not refuse it. */
 bool gf_maxmemory_admits(struct gf_worker *worker, size_t size);
 
 /* gf_maxmemory_may_queue - gf_maxmemory_make_room for words that are kept for EXEC. */
@@ -156,6 +166,9 @@ uint64_t gf_maxmemory_free_size(struct gf_worker *worker);
 /* gf_maxmemory_full_percent - how near the node is to refusing writes, from 0 to 100. It is 0
  * without a limit, and while keys can be evicted. */
 uint32_t gf_maxmemory_full_percent(const struct gf_worker *worker);
+
+/* gf_maxmemory_wait_percent - of the last 64 ticks, those at which commands waited for memory. */
+uint32_t gf_maxmemory_wait_percent(const struct gf_worker *worker);
 
 /* gf_maxmemory_is_binding - there is a limit, and no eviction will make room under it. */
 bool gf_maxmemory_is_binding(const struct gf_worker *worker);

@@ -97,8 +97,7 @@ static void partition_count(struct gf_worker *worker, uint16_t id)
         if (!partition->databases[db])
             continue;
         it->keys += gf_keyspace_count(partition->databases[db]);
-        if (!gf_eviction_spares(worker, db))
-            it->evictable += gf_evictor_count(&worker->maxmemory.evictor, partition->databases[db]);
+        it->evictable += gf_eviction_count_in(worker, db, partition->databases[db]);
     }
 }
 

@@ -58,20 +58,37 @@ static bool holes_are_passing(const struct gf_worker *worker)
     return worker->heap->pinned > 0 && gf_usage_outsize(worker->server) > 0;
 }
 
+int64_t gf_usage_holes(const struct gf_server *server)
+{
+    int64_t sum = (int64_t)(gf_pages_held_size(server->pages) - gf_pages_used_size(server->pages));
+
+    for (uint16_t core = 0; core < server->cores_count; core++)
+        sum += atomic_load_explicit(&server->cores[core].memory.spare, memory_order_relaxed);
+    return sum;
+}
+
 /* Memory that is held but booked nowhere: free blocks, free pages, free extents. */
 static int64_t node_spare(const struct gf_worker *worker)
 {
     const struct gf_server *server = worker->server;
     struct gf_memory_account *own = &worker->core->memory;
-    int64_t sum = (int64_t)(gf_pages_held_size(server->pages) - gf_pages_used_size(server->pages) +
-                            gf_extent_free_size());
 
     if (!gf_heap_is_lent(worker->heap) && !holes_are_passing(worker))
         atomic_store_explicit(&own->spare, (int64_t)gf_heap_free_size(worker->heap),
                               memory_order_relaxed);
-    for (uint16_t core = 0; core < server->cores_count; core++)
-        sum += atomic_load_explicit(&server->cores[core].memory.spare, memory_order_relaxed);
-    return sum;
+    return gf_usage_holes(server) + (int64_t)gf_extent_free_size();
+}
+
+int64_t gf_usage_unbooked(const struct gf_worker *worker)
+{
+    return node_spare(worker) + worker->maxmemory.outside;
+}
+
+int64_t gf_usage_buffers(const struct gf_server *server)
+{
+    return gf_server_memory_of(server, GF_MEMORY_BUFFERS) +
+           gf_server_memory_of(server, GF_MEMORY_LOG) +
+           gf_server_memory_of(server, GF_MEMORY_SNAPSHOT);
 }
 
 /* Other cores allocate and free while the system is asked, so the answer gives only a range. */
@@ -124,9 +141,7 @@ int64_t gf_usage_exempt(const struct gf_worker *worker)
 
     if (worker->maxmemory.evictor.policy == GF_NOEVICTION)
         return 0;
-    passing = gf_server_memory_of(server, GF_MEMORY_BUFFERS) +
-              gf_server_memory_of(server, GF_MEMORY_LOG) +
-              gf_server_memory_of(server, GF_MEMORY_SNAPSHOT);
+    passing = gf_usage_buffers(server);
     outsize = gf_usage_outsize(server);
     for (uint16_t core = 0; core < server->cores_count && outsize > 0; core++) {
         int64_t size =

@@ -13,6 +13,15 @@ int64_t gf_usage_limit(const struct gf_worker *worker);
 /* gf_usage_room - what the node may still take; negative when it holds too much. */
 int64_t gf_usage_room(const struct gf_worker *worker);
 
+/* gf_usage_buffers - of clients, of the log, and for followers. */
+int64_t gf_usage_buffers(const struct gf_server *server);
+
+/* gf_usage_holes - free blocks and pages of the heaps, at the last look of each core. */
+int64_t gf_usage_holes(const struct gf_server *server);
+
+/* gf_usage_unbooked - what is resident beside the accounts. */
+int64_t gf_usage_unbooked(const struct gf_worker *worker);
+
 /* gf_usage_exempt - of the buffers for which no key is evicted. */
 int64_t gf_usage_exempt(const struct gf_worker *worker);
 

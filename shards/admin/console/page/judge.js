@@ -3,6 +3,7 @@ import { count, percent, plural, seconds, size } from './format.js';
 
 export const NEARLY_FULL = 0.9;
 const DISK_WARNING_PERCENT = 80; // GF_DISK_WARNING_PERCENT
+const WAIT_WARNING_PERCENT = 50;
 const CERTIFICATE_WARNING_S = 7 * 86400;
 const BACKUP_WARNING_S = 26 * 3600;
 const COLD_USABLE = 0.8; // GF_COLD_FULL_PERCENT
@@ -61,6 +62,8 @@ export function ownWarnings(info) {
   const left = info.tls_server_cert_expires_in_seconds;
   return [
     used > NEARLY_FULL && `Memory is at ${percent(used)} of maxmemory. At the limit, writes fail.`,
+    info.maxmemory_wait_perc > WAIT_WARNING_PERCENT &&
+      `Commands wait for memory ${percent(info.maxmemory_wait_perc / 100)} of the time.`,
     coldShare(info) > NEARLY_FULL && info.maxmemory_policy === 'noeviction' &&
       `Values on disk are at ${percent(coldShare(info))} of what cold-size can hold. At the limit, writes fail.`,
     coldKeys > COLD_KEYS_WARNING &&

@@ -1,0 +1,89 @@
+/* See intake.h. */
+#include "shards/execution/clients/intake.h"
+
+#include "core/alloc.h"
+#include "core/core.h"
+#include "shards/execution/clients/conn.h"
+#include "shards/worker.h"
+
+#define WORD_SIZE_MIN (256 << 10)
+#define LOOK_NS 50000000u
+#define LOOK_SIZE_MIN (256u << 10) /* that must arrive in that time */
+
+struct gf_intake {
+    struct gf_conn *conn;
+    struct gf_reservation reservation;
+    struct gf_timer look;
+    size_t word_offset;   /* in its request */
+    uint64_t looked_size; /* gf_session.bytes_in at the last look */
+};
+
+static void look_fired(struct gf_timer *timer)
+{
+    struct gf_intake *intake = gf_container(timer, struct gf_intake, look);
+    struct gf_conn *conn = intake->conn;
+
+    if (gf_intake_waits(conn)) {
+        conn->in_since_ns = conn->worker->core->now_ns; /* its client has not stalled */
+    } else if (conn->session.bytes_in - intake->looked_size < LOOK_SIZE_MIN &&
+               !(conn->held && (conn->worker->attention & GF_ATTENTION_MEMORY))) {
+        gf_passing_release(conn->worker, &intake->reservation);
+        return;
+    }
+    intake->looked_size = conn->session.bytes_in;
+    gf_timer_start(conn->worker->core, timer, LOOK_NS);
+}
+
+static void reservation_done(struct gf_reservation *reservation)
+{
+    struct gf_intake *intake = gf_container(reservation, struct gf_intake, reservation);
+    struct gf_core *core = intake->conn->worker->core;
+
+    gf_timer_start(core, &intake->look, LOOK_NS);
+    gf_core_defer_once(core, GF_PHASE_WORK, &intake->conn->resume);
+}
+
+static void intake_begin(struct gf_conn *conn, const struct gf_parser_resume *word)
+{
+    struct gf_intake *intake = gf_alloc(GF_MEMORY_OTHER, sizeof(*intake));
+
+    *intake = (struct gf_intake){
+        .conn = conn,
+        .reservation = {.done = reservation_done, .must_run = true, .is_request = true},
+        .look.fired = look_fired,
+        .word_offset = word->offset,
+        .looked_size = conn->session.bytes_in,
+    };
+    conn->intake = intake;
+    (void)gf_passing_reserve(conn->worker, &intake->reservation, word->bulk_size);
+    gf_timer_start(conn->worker->core, &intake->look, LOOK_NS);
+}
+
+void gf_intake_follow(struct gf_conn *conn)
+{
+    const struct gf_parser_resume *word = &conn->parser.resume;
+    bool is_arriving = conn->in.size > 0 && word->bulk_size >= WORD_SIZE_MIN &&
+                       conn->in.size < word->offset + (size_t)word->bulk_size &&
+                       conn->state == GF_CONN_OPEN;
+
+    if (conn->intake &&
+        (conn->in.size == 0 || (is_arriving && conn->intake->word_offset != word->offset)))
+        gf_intake_end(conn);
+    if (is_arriving && !conn->intake && conn->worker->settings.maxmemory != 0)
+        intake_begin(conn, word);
+}
+
+bool gf_intake_waits(const struct gf_conn *conn)
+{
+    return conn->intake && gf_reservation_is_waiting(&conn->intake->reservation);
+}
+
+void gf_intake_end(struct gf_conn *conn)
+{
+    if (!conn->intake)
+        return;
+    gf_timer_stop(conn->worker->core, &conn->intake->look);
+    gf_passing_release(conn->worker, &conn->intake->reservation);
+    gf_free(GF_MEMORY_OTHER, conn->intake);
+    conn->intake = NULL;
+}

@@ -1,0 +1,20 @@
+/* Long words arrive in turn while memory is short, so that many clients with large values cannot
+ * take the process far over maxmemory.
+ *
+ * A connection reserves the rest of such a word (memory/passing.h), and is not read meanwhile. It
+ * gives that back when the request has begun, or when its client sends too slowly to make others
+ * wait.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+struct gf_conn;
+
+/* gf_intake_follow - after input was parsed; only if some is left, or gf_conn.intake is set. */
+void gf_intake_follow(struct gf_conn *conn);
+
+/* gf_intake_waits - it is not to be read. gf_conn.resume follows when it is. */
+bool gf_intake_waits(const struct gf_conn *conn);
+
+void gf_intake_end(struct gf_conn *conn);
