@@ -21,3 +21,11 @@ endforeach()
 gf_add_test(mix_under_tsan BUILDS tsan LIMIT 600 LABELS e2e NEEDS backup
             COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/mix.py --server $<TARGET_FILE:gofish>
                     single --seeds 7101 --seconds 20 ${redis})
+
+# These plans stay full. A test asserts no times, so only a run by hand holds a write to 2 s.
+foreach(layout IN LISTS layouts)
+  gf_add_test(full_${layout} BUILDS release LIMIT 600 LABELS e2e soak
+              COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/full.py --server $<TARGET_FILE:gofish>
+                      ${layout} answer_s=60 feed=VALUES --seeds 1 --seconds 5)
+  set_tests_properties(full_${layout} PROPERTIES RESOURCE_LOCK mix)
+endforeach()
