@@ -225,7 +225,7 @@ class Requests(Case):
         for step in threading.Thread.start, threading.Thread.join:
             list(map(step, writers))
         self.assertEqual(replies, [resp.OK] * 60)
-        self.check_peak(more=4 * LIMIT)   # at once they would take 240 MB beside the values
+        self.check_peak(more=3.3 * LIMIT)   # at once they would take 240 MB beside the values
 
     def test_clients_that_stop_or_leave_in_a_long_request_hold_up_nobody(self):
         self.start(*CACHE)

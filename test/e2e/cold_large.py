@@ -116,6 +116,13 @@ class Strings(Case):
         self.assertEqual([self.figure(name) for name in ("evicted_keys", "cold_blocking_reads")], [0, 0])
         self.check_peak(more=3 * MB)
 
+    def test_a_pipeline_does_not_wait_for_its_own_later_replies(self):
+        self.start()
+        self.fill()
+        for first in range(0, 40, 4):
+            keys = [first, 39 - first, first + 1, 38 - first]
+            self.assertTrue(self.send(("GET", key) for key in keys) == [part(key, self.SIZES[key]) for key in keys])
+
     def test_changes_and_copies_outlast_a_rewrite_and_a_start(self):
         self.start("--durability", "async")
         self.fill()
@@ -163,14 +170,17 @@ class Strings(Case):
         self.assertIn("it reads no more of a large reply", self.node.log())
 
     def test_small_values_pass_a_reader_that_holds_the_whole_budget(self):
-        self.start("--maxmemory", 3 * LIMIT)
-        self.send([("SET", "small", part(0, 1000)), *(("SET", key, part(key, 10 * MB)) for key in range(12))])
+        self.start()
+        self.send(("SET", f"small{key}", part(key, 4000)) for key in range(10000))
+        self.call("CONFIG", "SET", "maxmemory", 3 * LIMIT)
+        for key in range(12):
+            self.call("SET", key, part(key, 10 * MB))
         self.call("CONFIG", "SET", "maxmemory", 2 * LIMIT)
-        self.until(lambda: self.figure("cold_keys") >= 9)
+        self.until(lambda: self.figure("used_memory") < 2 * LIMIT)
         with self.node.client(90) as slow:
             slow.send("MGET", 0)
             self.until(lambda: self.figure("mem_clients_normal") > 9 * MB)
-            self.assertEqual(self.call("GET", "small"), part(0, 1000))
+            self.assertTrue(all(self.call("GET", f"small{key}") == part(key, 4000) for key in range(100)))
             self.assertTrue(resp.plain(slow.read()) == [part(0, 10 * MB)])
 
     def test_a_write_over_nodes_reads_two_of_them(self):

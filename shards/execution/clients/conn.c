@@ -180,6 +180,8 @@ void gf_conn_forget(struct gf_conn *conn)
     gf_core_defer_cancel(worker->core, &conn->flush);
     gf_core_defer_cancel(worker->core, &conn->resume);
     gf_intake_end(conn);
+    gf_passing_add_sending(worker, -(int64_t)conn->shared_size);
+    conn->shared_size = 0;
     gf_lobby_remove(conn);
     gf_client_memory_forget(conn);
     count_conn(conn, -1);

@@ -98,12 +98,12 @@ struct gf_conn {
     struct gf_parser parser;
     struct gf_intake *intake; /* while a long word arrives; or NULL; owned */
     struct gf_buf in;         /* bytes of an unfinished request, or of a stopped conn */
-    uint64_t in_since_ns;     /* last progress of the unfinished request, or when the
-                                     last answers leave (DRAINING): of those              */
+    uint64_t in_since_ns;     /* last progress of the unfinished request, or of DRAINING */
     size_t draining_size;     /* bytes of output left when they were last looked at   */
     struct gf_reply reply;    /* writes to `out`                                      */
     struct gf_chain out;      /* answers not yet handed to a send                     */
     struct gf_chain leaving;  /* answers in the send that is in flight                */
+    size_t shared_size;       /* with cold-size: of the strings that `leaving` has pointed at */
     uint64_t position;        /* of the log: answers in `out` wait for it (durable.h)   */
     struct gf_settle settle;  /* `leaving` waits for the disk, before it is sent        */
     uint64_t out_since_ns;    /* since when the output is over its soft limit; 0 = not */

@@ -23,6 +23,7 @@
 #include "core/core.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/conn_log.h"
+#include "shards/execution/clients/intake.h"
 #include "shards/worker.h"
 
 #define CORK_NS 200000      /* some ten trips to another core and back */
@@ -146,14 +147,33 @@ static bool leaving_waits(struct gf_conn *conn)
     return gf_epochs_wait(conn->worker, &conn->settle);
 }
 
+static void shared_size_set(struct gf_conn *conn, size_t size)
+{
+    gf_passing_add_sending(conn->worker, (int64_t)size - (int64_t)conn->shared_size);
+    conn->shared_size = size;
+}
+
+static size_t shared_size_of(const struct gf_chain *chain)
+{
+    size_t size = 0;
+
+    for (const struct gf_chunk *chunk = chain->first; chunk; chunk = chunk->next)
+        size += gf_chunk_is_shared(chunk) ? chunk->used : 0;
+    return size;
+}
+
 /* What has collected begins its way. */
 static void conn_leave(struct gf_conn *conn)
 {
+    if (GF_UNLIKELY(conn->intake != NULL))
+        gf_intake_answered(conn);
     if (gf_conn_is_tunnel(conn))
         gf_tunnel_wrap(conn);
     conn->leaving = conn->out;
     conn->out = (struct gf_chain){0};
     gf_chain_seal(&conn->leaving);
+    if (GF_UNLIKELY(conn->worker->cold != NULL))
+        shared_size_set(conn, shared_size_of(&conn->leaving));
     conn->sending = true;
     conn->send.sent = 0;
     conn->settle.position = conn->position;
@@ -242,6 +262,7 @@ bool gf_conn_send_done(struct gf_conn *conn, int result)
     conn->sending = false;
     if (result <= 0 || conn->state == GF_CONN_CLOSING) {
         gf_chain_clear(&conn->leaving);
+        shared_size_set(conn, 0);
         if (conn->state != GF_CONN_OPEN)
             gf_conn_close(conn, false);
         return false;
@@ -251,6 +272,8 @@ bool gf_conn_send_done(struct gf_conn *conn, int result)
     conn->worker->counters.bytes_out += send->sent;
     conn->worker->counters.sends++;
     gf_chain_consume(&conn->leaving, send->sent);
+    if (GF_UNLIKELY(conn->shared_size > 0) && gf_chain_empty(&conn->leaving))
+        shared_size_set(conn, 0);
     if (!gf_chain_empty(&conn->leaving))
         conn_send_leaving(conn);
     else if (gf_conn_has_output(conn))

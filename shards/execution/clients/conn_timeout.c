@@ -33,15 +33,6 @@ static bool is_stalled(struct gf_conn *conn, uint64_t timeout_ns)
     return now_ns - conn->in_since_ns > timeout_ns;
 }
 
-static bool has_shared_chunk(const struct gf_chain *chain)
-{
-    const struct gf_chunk *chunk = chain->first;
-
-    while (chunk && !gf_chunk_is_shared(chunk))
-        chunk = chunk->next;
-    return chunk != NULL;
-}
-
 /* Its reply points at a long string from disk, for whose memory other clients wait. */
 static bool holds_others_up(struct gf_conn *conn)
 {
@@ -53,9 +44,8 @@ static bool holds_others_up(struct gf_conn *conn)
     conn->still_ticks =
         size == conn->draining_size ? conn->still_ticks + (conn->still_ticks < STILL_TICKS) : 0;
     conn->draining_size = size;
-    return size >= HELD_SIZE_MIN && conn->still_ticks == STILL_TICKS &&
-           gf_passing_awaits_replies(conn->worker) &&
-           (has_shared_chunk(&conn->leaving) || has_shared_chunk(&conn->out));
+    return size >= HELD_SIZE_MIN && conn->still_ticks == STILL_TICKS && conn->shared_size > 0 &&
+           gf_passing_awaits_replies(conn->worker);
 }
 
 /* For a tunnel, the client's own node decides. */

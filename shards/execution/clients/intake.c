@@ -8,6 +8,7 @@
 
 #define WORD_SIZE_MIN (256 << 10)
 #define LOOK_NS 50000000u
+#define RUNNING_LOOKS 10u
 #define LOOK_SIZE_MIN (256u << 10) /* that must arrive in that time */
 
 struct gf_intake {
@@ -16,6 +17,7 @@ struct gf_intake {
     struct gf_timer look;
     size_t word_offset;   /* in its request */
     uint64_t looked_size; /* gf_session.bytes_in at the last look */
+    uint32_t looks_left;  /* once its request is under way; 0 before */
 };
 
 static void look_fired(struct gf_timer *timer)
@@ -23,7 +25,12 @@ static void look_fired(struct gf_timer *timer)
     struct gf_intake *intake = gf_container(timer, struct gf_intake, look);
     struct gf_conn *conn = intake->conn;
 
-    if (gf_intake_waits(conn)) {
+    if (intake->looks_left > 0) {
+        if (--intake->looks_left == 0 || conn->requests_count == 0) {
+            gf_intake_end(conn);
+            return;
+        }
+    } else if (gf_intake_waits(conn)) {
         conn->in_since_ns = conn->worker->core->now_ns; /* its client has not stalled */
     } else if (conn->session.bytes_in - intake->looked_size < LOOK_SIZE_MIN &&
                !(conn->held && (conn->worker->attention & GF_ATTENTION_MEMORY))) {
@@ -59,6 +66,15 @@ static void intake_begin(struct gf_conn *conn, const struct gf_parser_resume *wo
     gf_timer_start(conn->worker->core, &intake->look, LOOK_NS);
 }
 
+/* The intake is for an earlier word. */
+static bool has_passed(const struct gf_conn *conn, bool is_arriving)
+{
+    if (conn->intake->looks_left > 0)
+        return is_arriving;
+    return conn->in.size == 0 ||
+           (is_arriving && conn->intake->word_offset != conn->parser.resume.offset);
+}
+
 void gf_intake_follow(struct gf_conn *conn)
 {
     const struct gf_parser_resume *word = &conn->parser.resume;
@@ -66,11 +82,25 @@ void gf_intake_follow(struct gf_conn *conn)
                        conn->in.size < word->offset + (size_t)word->bulk_size &&
                        conn->state == GF_CONN_OPEN;
 
-    if (conn->intake &&
-        (conn->in.size == 0 || (is_arriving && conn->intake->word_offset != word->offset)))
+    if (conn->intake && has_passed(conn, is_arriving))
         gf_intake_end(conn);
     if (is_arriving && !conn->intake && conn->worker->settings.maxmemory != 0)
         intake_begin(conn, word);
+}
+
+/* A request that waits for another core still has its memory. */
+void gf_intake_dispatched(struct gf_conn *conn)
+{
+    if (conn->requests_count == 0 || conn->intake->reservation.size == 0)
+        gf_intake_end(conn);
+    else
+        conn->intake->looks_left = RUNNING_LOOKS;
+}
+
+void gf_intake_answered(struct gf_conn *conn)
+{
+    if (conn->intake->looks_left > 0 && conn->requests_count == 0)
+        gf_intake_end(conn);
 }
 
 bool gf_intake_waits(const struct gf_conn *conn)

@@ -2,8 +2,8 @@
  * take the process far over maxmemory.
  *
  * A connection reserves the rest of such a word (memory/passing.h), and is not read meanwhile. It
- * gives that back when the request has begun, or when its client sends too slowly to make others
- * wait.
+ * gives that back when the request is answered or has run for half a second, or when its client
+ * sends too slowly to make others wait.
  */
 #pragma once
 
@@ -13,6 +13,11 @@ struct gf_conn;
 
 /* gf_intake_follow - after input was parsed; only if some is left, or gf_conn.intake is set. */
 void gf_intake_follow(struct gf_conn *conn);
+
+/* gf_intake_dispatched - its request has begun.
+ * gf_intake_answered - replies leave. Both only with gf_conn.intake. */
+void gf_intake_dispatched(struct gf_conn *conn);
+void gf_intake_answered(struct gf_conn *conn);
 
 /* gf_intake_waits - it is not to be read. gf_conn.resume follows when it is. */
 bool gf_intake_waits(const struct gf_conn *conn);

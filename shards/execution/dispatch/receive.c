@@ -29,7 +29,8 @@ static void conn_process_in(struct gf_conn *conn)
         return;
     used = gf_dispatch(conn, conn->in.data, conn->in.size);
     if (GF_UNLIKELY(used > GF_CONN_IN_LARGE)) {
-        gf_intake_end(conn);
+        if (conn->intake)
+            gf_intake_dispatched(conn);
         gf_maxmemory_arrived(conn->worker, used);
         conn->attention &= ~(uint32_t)GF_ATTENTION_LARGE;
     }

@@ -17,6 +17,7 @@
 #include "shards/storage/cold/state.h"
 #include "shards/worker.h"
 
+#define STAYING_PART 128u /* of maxmemory */
 #define STEP_GUESTS 128u
 #define STEP_SIZE (1u << 20)
 
@@ -152,13 +153,23 @@ static bool is_overfull(struct gf_worker *worker)
     return worker->maxmemory.is_overfull;
 }
 
+/* With a full file, other keys would be evicted for it before any write has asked for that. */
+static bool would_evict(const struct gf_cold *cold, const struct gf_object *stub)
+{
+    uint64_t size = gf_object_cold_size(stub);
+
+    return size > gf_worker_of(gf_core_here())->settings.maxmemory / STAYING_PART &&
+           gf_cold_room_size(cold->worker) < size;
+}
+
 static bool store_load(struct gf_stub_store *store, const struct gf_keyspace *keyspace,
                        const struct gf_object *stub, uint64_t idle_ms, struct gf_value *ret_value)
 {
     struct gf_worker *here = gf_worker_of(gf_core_here());
     struct gf_cold *cold = cold_of(store);
     struct gf_cold_read *read;
-    bool stays = has_headroom(here) && (idle_ms == GF_STUB_NO_GUEST || !is_overfull(here));
+    bool stays = has_headroom(here) &&
+                 (idle_ms == GF_STUB_NO_GUEST || (!is_overfull(here) && !would_evict(cold, stub)));
 
     here->cold->data_size_before = gf_core_data_size(gf_core_here());
     if (gf_object_is_long_stub(stub) && !gf_fetch_is_needed(cold->worker, stub))

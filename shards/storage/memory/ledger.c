@@ -228,6 +228,11 @@ int64_t gf_ledger_excused_size(struct gf_worker *worker, int64_t room, bool is_p
            gf_passing_size(worker);
 }
 
+bool gf_ledger_is_overdrawn(const struct gf_worker *worker)
+{
+    return worker->maxmemory.ledger.passing.unpaid_size > gf_usage_limit(worker) / EXCUSED_PART;
+}
+
 bool gf_ledger_may_queue_copy(struct gf_worker *worker, uint64_t size)
 {
     struct gf_debt *debt = &worker->maxmemory.ledger.queued;

@@ -34,10 +34,11 @@
 #define OUTSIZE_MIN (1 << 20)
 
 /* Parts of maxmemory: 128 means a 128th. */
-#define URGENT_PART 256       /* over by more: every core evicts */
-#define WAIT_PART 128         /* over by more: the next writes wait */
-#define WAIT_PART_FALLING 16  /* ... so much later while memory is on its way down anyway */
-#define RESERVE_PART 256      /* evicted ahead of the writes */
+#define URGENT_PART 256      /* over by more: every core evicts */
+#define WAIT_PART 128        /* over by more: the next writes wait */
+#define WAIT_PART_FALLING 16 /* ... so much later while memory is on its way down anyway */
+#define WARMING_PART 32  /* hot values come back from disk so far, where other keys go for them */
+#define RESERVE_PART 256 /* evicted ahead of the writes */
 #define RESERVE_PART_MAX 12   /* ... more, when large requests arrive, up to this part */
 #define NEEDED_PART_MAX 8     /* what one write may ask for */
 #define CEILING_PART_MAX 128  /* what all cores may take without looking at the sum again */
@@ -45,11 +46,12 @@
 #define CROWDED_PART_LARGE 16 /* ... while large requests arrive, which take more when they run */
 #define NEAR_PART 4           /* with less room, what is resident is looked at between ticks */
 #define GAIN_PART 1024        /* less data: room is coming */
-#define KEPT_PART 4        /* more data that cannot go: it is not just buffers that fill a cache */
-#define PURGE_PART 16      /* more outside of the accounts than before: the allocator is purged */
-#define OUTSIZE_PART 32    /* a buffer of this size evicts nothing */
-#define RELIEF_PART_MAX 8  /* that a leader keeps free for the sake of its followers */
-#define RELIEF_PART_UP 512 /* ... more at each tick while one of them is over its limit */
+#define KEPT_PART 4   /* more data that cannot go: it is not just buffers that fill a cache */
+#define PURGE_PART 16 /* more outside of the accounts than before: the allocator is purged */
+#define PURGE_PART_OVERDRAWN 64
+#define OUTSIZE_PART 32        /* a buffer of this size evicts nothing */
+#define RELIEF_PART_MAX 8      /* that a leader keeps free for the sake of its followers */
+#define RELIEF_PART_UP 512     /* ... more at each tick while one of them is over its limit */
 #define RELIEF_PART_DOWN 16384 /* ... and less at each tick while none is */
 
 /* ---- What is to be free ---- */
@@ -155,7 +157,8 @@ static int64_t look(struct gf_worker *worker)
     excused = gf_ledger_excused_size(worker, room,
                                      memory->is_new || memory->excess > 0 || !may_evict(worker) ||
                                          room > gf_usage_limit(worker) / NEAR_PART);
-    memory->is_overfull = room < -(gf_usage_limit(worker) / WAIT_PART);
+    memory->is_overfull =
+        room < -(gf_usage_limit(worker) / (only_spills(worker) ? WAIT_PART : WARMING_PART));
     if (!only_spills(worker) || has_full_file(worker))
         room += excused;
     follow_excess(worker, room);
@@ -289,14 +292,18 @@ enum progress {
 
 /* Blocks that another core has freed (after a RENAME, say) stay with the allocator of the core that
  * took them until it looks at their pages. That cannot be done in slices, so it is done only when
- * many keys would go otherwise. */
+ * many keys would go otherwise, or any for what reads have left there. */
 static bool purge_allocator(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
-    int64_t worth = gf_at_least(gf_usage_limit(worker) / PURGE_PART, PURGE_SIZE_MIN);
+    int64_t limit = gf_usage_limit(worker);
+    int64_t worth =
+        gf_ledger_is_overdrawn(worker)
+            ? limit / PURGE_PART_OVERDRAWN
+            : gf_at_least(gf_at_least(limit / PURGE_PART, PURGE_SIZE_MIN), memory->outside_low / 2);
 
     if (worker->core->count == 1 || memory->excess > 0 ||
-        memory->outside - memory->outside_low < gf_at_least(worth, memory->outside_low / 2))
+        memory->outside - memory->outside_low < worth)
         return false;
     gf_memory_purge();
     gf_usage_measure_outside(worker);
@@ -356,6 +363,9 @@ static enum progress spill(struct gf_worker *worker, bool is_urgent)
     if ((result == GF_SPILL_FULL && !was_full) ||
         (result != GF_SPILL_BUSY && could_spill && !gf_pressure_may_spill(worker)))
         return PROGRESS_MADE; /* the next look excuses what is passing */
+    if (result == GF_SPILL_FULL && gf_ledger_is_overdrawn(worker) &&
+        gf_pressure_may_spill(worker) && gf_pressure_ask(worker))
+        return PROGRESS_LATER;
     if (result == GF_SPILL_FULL && may_evict(worker) && !memory->shortage &&
         gf_maxmemory_evict(worker, SPILL_STEP))
         return PROGRESS_MADE;

@@ -11,14 +11,17 @@
 
 #define BUDGET_PART 16 /* of maxmemory */
 #define SMALL_PART 256 /* of the budget: so little passes the line, in a quarter more */
-#define ROOM_PART 4    /* of the free memory: that much may pass, too */
+#define OVERDRAWN_PART 8
+#define ROOM_PART 4 /* of the free memory: that much may pass, too */
 #define REQUEST_STUCK_NS 250000000u
 #define LOOK_NS 200000u
+#define UNSENT_NS 20000000u
+#define UNSENT_PART 8 /* of the replies: with less being sent, they wait for something else */
 #define SLOW_NS UINT64_C(1000000000)
 #define STUCK_NS UINT64_C(3000000000)
 
 struct view {
-    int64_t size, waiting_size, requests_size, replies_size, small_size;
+    int64_t size, waiting_size, requests_size, replies_size, sending_size, small_size;
     uint64_t oldest_ns; /* UINT64_MAX: nobody waits */
     uint64_t still_ns;  /* for which the line has not moved */
 };
@@ -35,6 +38,7 @@ static struct view view_of(const struct gf_worker *worker)
         view.waiting_size += gf_figure_load(&it->waiting_size);
         view.requests_size += gf_figure_load(&it->requests_size);
         view.small_size += gf_figure_load(&it->small_size);
+        view.sending_size += gf_figure_load(&it->sending_size);
         view.replies_size += gf_figure_load(&it->replies_size);
         view.oldest_ns = gf_lesser(view.oldest_ns, gf_figure_load(&it->oldest_ns) ?: UINT64_MAX);
         view.still_ns = gf_lesser(view.still_ns,
@@ -69,6 +73,11 @@ static void figure_add(_Atomic int64_t *figure, int64_t size)
     gf_figure_store(figure, gf_figure_load(figure) + size);
 }
 
+void gf_passing_add_sending(struct gf_worker *worker, int64_t size)
+{
+    figure_add(&worker->maxmemory.passing.sending_size, size);
+}
+
 static bool is_small(const struct gf_worker *worker, const struct gf_reservation *it)
 {
     return it->size + it->wanted_size <= gf_usage_limit(worker) / BUDGET_PART / SMALL_PART;
@@ -89,19 +98,32 @@ static bool awaits_freed_blocks(int64_t budget)
     return (int64_t)gf_extent_free_size() > budget / 2 && gf_extent_settle();
 }
 
+/* Of others, who will give it back by themselves. A job does not count on requests: it may be
+ * one. */
+static int64_t running_size(const struct gf_reservation *it, const struct view *view)
+{
+    bool are_unsent = view->oldest_ns != UINT64_MAX && view->still_ns > UNSENT_NS &&
+                      view->sending_size < view->replies_size / UNSENT_PART;
+
+    return view->size - view->waiting_size - (are_unsent ? view->replies_size : 0) -
+           (gf_reservation_is_waiting(it) ? 0 : it->size) -
+           (it->is_request ? 0 : view->requests_size);
+}
+
 static bool has_turn(const struct gf_worker *worker, const struct gf_reservation *it,
                      const struct view *view)
 {
     int64_t budget = gf_usage_limit(worker) / BUDGET_PART;
     int64_t size = view->size + it->wanted_size;
 
+    if (gf_ledger_is_overdrawn(worker)) /* any more would evict */
+        budget /= OVERDRAWN_PART;
     if (budget == 0 || (is_small(worker, it) && view->small_size + it->wanted_size <= budget / 4))
         return true;
     if (it->since_ns > view->oldest_ns || (it->is_request && is_over(worker, budget)) ||
         awaits_freed_blocks(budget))
         return false;
-    return size <= budget ||
-           view->size - (gf_reservation_is_waiting(it) ? 0 : it->size) <= view->waiting_size ||
+    return size <= budget || running_size(it, view) <= 0 ||
            size <= gf_usage_room(worker) / ROOM_PART;
 }
 
@@ -145,14 +167,22 @@ static void line_publish(struct gf_worker *worker, int64_t size)
         gf_timer_start(worker->core, &passing->look, LOOK_NS);
 }
 
+/* Requests go one by one while values hold the budget, however long those take. */
+static bool has_waited_enough(const struct gf_worker *worker, const struct gf_reservation *it,
+                              const struct view *view)
+{
+    if (!it->is_request || view->requests_size > 0)
+        return view->still_ns > STUCK_NS;
+    if (view->size > 0 && !is_over(worker, gf_usage_limit(worker) / BUDGET_PART))
+        return worker->core->now_ns - it->since_ns > REQUEST_STUCK_NS;
+    return view->still_ns > REQUEST_STUCK_NS;
+}
+
 /* Returns whether the first in line has left it. */
 static bool line_advance(struct gf_worker *worker, struct gf_reservation *it)
 {
     struct view view = view_of(worker);
-    bool is_impatient = it->is_request && view.requests_size == 0;
-    bool is_stuck = view.still_ns > STUCK_NS ||
-                    (is_impatient && worker->core->now_ns - it->since_ns > REQUEST_STUCK_NS) ||
-                    worker->shutdown.since_ms != 0;
+    bool is_stuck = has_waited_enough(worker, it, &view) || worker->shutdown.since_ms != 0;
 
     if (has_turn(worker, it, &view))
         it->is_refused = false;

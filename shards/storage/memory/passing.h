@@ -8,6 +8,9 @@
  * The oldest goes beyond the budget when all other reservations belong to those who wait, too: it
  * is larger than the budget, or they wait for each other.
  *
+ * A reply that is not being sent may wait behind an earlier request of its pipeline, and that in
+ * this line. So it holds nobody up for more than 20 ms.
+ *
  * After three seconds in which nobody got a turn, jobs in line are refused if it is replies that
  * hold the budget. Otherwise the oldest goes on, since the running jobs may wait for its keys. A
  * request waits only a quarter of a second for others than requests.
@@ -46,6 +49,7 @@ struct gf_passing {
     _Atomic int64_t requests_size; /* ... by requests */
     _Atomic int64_t small_size;    /* ... by small ones, which pass the line */
     _Atomic int64_t replies_size;
+    _Atomic int64_t sending_size; /* of all strings that its connections send from their keys */
 };
 
 void gf_passing_init(struct gf_worker *worker);
@@ -63,6 +67,9 @@ void gf_passing_release(struct gf_worker *worker, struct gf_reservation *reserva
 
 /* gf_passing_add_replies - bytes that replies may point at; below 0 at their end. Any core. */
 void gf_passing_add_replies(struct gf_worker *worker, int64_t size);
+
+/* gf_passing_add_sending - such bytes, or those of hot strings, are on their way to a client. */
+void gf_passing_add_sending(struct gf_worker *worker, int64_t size);
 
 /* gf_passing_size - bytes that are reserved for values on all cores. */
 int64_t gf_passing_size(const struct gf_worker *worker);
