@@ -24,8 +24,12 @@ gf_add_test(mix_under_tsan BUILDS tsan LIMIT 600 LABELS e2e NEEDS backup
 
 # These plans stay full. A test asserts no times, so only a run by hand holds a write to 2 s.
 foreach(layout IN LISTS layouts)
-  gf_add_test(full_${layout} BUILDS release LIMIT 600 LABELS e2e soak
+  gf_add_test(full_${layout} BUILDS release LIMIT 600 LABELS e2e
               COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/full.py --server $<TARGET_FILE:gofish>
-                      ${layout} answer_s=60 feed=VALUES --seeds 1 --seconds 5)
-  set_tests_properties(full_${layout} PROPERTIES RESOURCE_LOCK mix)
+                      ${layout} --seeds 1 --seconds 10 answer_s=60 policy=allkeys-hits feed= site=0
+                      cold_mb=0 disk_mb=0 memory_mb=64 largest=3000000)
+  gf_add_test(full_${layout}_any BUILDS full LIMIT 600 LABELS e2e soak
+              COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/full.py --server $<TARGET_FILE:gofish>
+                      ${layout} --seeds 102 --seconds 2 answer_s=60)
+  set_tests_properties(full_${layout} full_${layout}_any PROPERTIES RESOURCE_LOCK mix)
 endforeach()

@@ -8,6 +8,7 @@
 #include "raft/journal.h"
 #include "raft/replicas.h"
 #include "raft/spread.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/cold/fetch.h"
@@ -18,15 +19,17 @@
 #include "shards/storage/log/record.h"
 #include "shards/worker.h"
 
-#define SLICE_NS 50000u             /* of one turn */
-#define LATE_SLICE_NS 200000u       /* ... when there is no time to lose */
-#define SHARE 4u                    /* one in so many of a core's time, while others use it */
-#define WAITING_SIZE_MAX (1u << 20) /* bytes for the disk: then the disk's turn comes first */
-#define PRESSED_SIZE_MAX (8u << 20) /* ... while writers are about to outrun the round */
-#define EPOCH_LOOK_NS 1000000u      /* between two looks at whether an epoch is safe */
-#define EXEC_LOOK_NS 1000000u       /* ... whether staged libraries count */
-#define FLOW_LOOK_NS 1000000u       /* ... and at whether a slow follower allows more */
-#define FLOW_YIELD_NS 20000000u     /* ... if writers may go first: they look twice as often */
+#define SLICE_NS 50000u               /* of one turn */
+#define LATE_SLICE_NS 200000u         /* ... when there is no time to lose */
+#define SHARE 4u                      /* one in so many of a core's time, while others use it */
+#define WAITING_SIZE_MAX (1u << 20)   /* bytes for the disk: then the disk's turn comes first */
+#define WAITING_SIZE_MIN (128u << 10) /* ... under a small maxmemory */
+#define COPIED_PART 256u              /* of that */
+#define PRESSED_SIZE_MAX (8u << 20)   /* ... while writers are about to outrun the round */
+#define EPOCH_LOOK_NS 1000000u        /* between two looks at whether an epoch is safe */
+#define EXEC_LOOK_NS 1000000u         /* ... whether staged libraries count */
+#define FLOW_LOOK_NS 1000000u         /* ... and at whether a slow follower allows more */
+#define FLOW_YIELD_NS 20000000u       /* ... if writers may go first: they look twice as often */
 
 /* Who decides when a partition is rewritten. */
 struct schedule {
@@ -188,13 +191,23 @@ static bool file_can_go(const struct gf_worker *worker)
     return gf_journal_before(worker->durable.journal, oldest) > 0;
 }
 
+/* With spread copies, each node holds what all leaders' rounds write at once. */
+static uint64_t unpressed_limit(const struct gf_worker *worker)
+{
+    uint64_t size = worker->settings.maxmemory / COPIED_PART / worker->core->count;
+
+    if (worker->settings.maxmemory == 0 || !worker->layout.mixes_leaders)
+        return WAITING_SIZE_MAX;
+    return gf_lesser(WAITING_SIZE_MAX, size > WAITING_SIZE_MIN ? size : WAITING_SIZE_MIN);
+}
+
 /* Writers share the limit on what waits for the disk, so the round leaves them a part of it. */
 static uint64_t waiting_limit(const struct gf_worker *worker)
 {
-    uint64_t size = worker->durable.waiting_max / 4 * 3;
+    uint64_t size = worker->durable.waiting_max / 4 * 3, least = unpressed_limit(worker);
 
-    if (size < WAITING_SIZE_MAX || !gf_compact_is_pressed(worker))
-        return WAITING_SIZE_MAX;
+    if (size < least || !gf_compact_is_pressed(worker))
+        return least;
     return size < PRESSED_SIZE_MAX ? size : PRESSED_SIZE_MAX;
 }
 

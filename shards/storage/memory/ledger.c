@@ -19,9 +19,11 @@
 #define CENSUS_WEIGHT 4      /* a tick moves the figures by this part of the way */
 #define CENSUS_TICKS 20u     /* after the last change */
 #define CENSUS_KEY_PART 4    /* of the data: no single key that is drawn stands for more */
+#define USUAL_COPIES 3u
 #define SIZE_SAMPLES 2u
 #define EXCUSED_PART 16   /* of maxmemory */
 #define QUEUED_PART 32    /* the same */
+#define COPIED_PART 128   /* the same */
 #define DELIVERY_PART 256 /* the same: with so many copies queued, couriers do not rest */
 
 bool gf_ledger_may_evict(const struct gf_worker *worker, uint32_t db,
@@ -202,6 +204,12 @@ struct gf_ledger_classes gf_ledger_classes(const struct gf_worker *worker)
     return it;
 }
 
+/* A node stores about so many bytes for each that its own partitions are given. */
+static uint64_t copies_count(const struct gf_worker *worker)
+{
+    return worker->layout.mixes_leaders ? worker->settings.cluster_copies ?: USUAL_COPIES : 1;
+}
+
 /* Returns what is unpaid of `size`. */
 static int64_t debt_pay(struct gf_debt *debt, int64_t size, int64_t paid_size, bool is_paid)
 {
@@ -217,7 +225,7 @@ int64_t gf_ledger_excused_size(struct gf_worker *worker, int64_t room, bool is_p
     const struct gf_server *server = worker->server;
     int64_t limit = gf_usage_limit(worker);
     uint64_t written = gf_ledger_written_size(worker);
-    int64_t paid = (int64_t)gf_less(written, ledger->seen_written_size);
+    int64_t paid = (int64_t)(gf_less(written, ledger->seen_written_size) * copies_count(worker));
     int64_t passing = -room - gf_server_memory_of(server, GF_MEMORY_DATA) - gf_usage_holes(server) -
                       NODE_SUM(worker, file_live_size);
     int64_t queued = debt_pay(&ledger->queued, queued_size(worker), paid, is_paid);
@@ -236,11 +244,16 @@ bool gf_ledger_is_overdrawn(const struct gf_worker *worker)
 bool gf_ledger_may_queue_copy(struct gf_worker *worker, uint64_t size)
 {
     struct gf_debt *debt = &worker->maxmemory.ledger.queued;
+    int64_t limit = gf_usage_limit(worker);
+    /* With spread copies, a node also gets what the other leaders queue. */
+    int64_t left = worker->layout.mixes_leaders
+                       ? gf_at_most(limit / COPIED_PART - debt->unpaid_size,
+                                    limit / QUEUED_PART + gf_usage_room(worker))
+                       : limit / QUEUED_PART - debt->unpaid_size;
 
-    if (debt->unpaid_size > gf_usage_limit(worker) / DELIVERY_PART)
+    if (debt->unpaid_size > limit / DELIVERY_PART)
         worker->memory_hooks->deliver(worker);
-    if (worker->maxmemory.excess > 0 ||
-        debt->unpaid_size + (int64_t)size > gf_usage_limit(worker) / QUEUED_PART)
+    if (worker->maxmemory.excess > 0 || (int64_t)size > left)
         return false;
     debt->unpaid_size += (int64_t)size;
     return true;
