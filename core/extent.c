@@ -449,6 +449,13 @@ bool gf_extent_settle(void)
            atomic_load_explicit(&extents.kept, memory_order_relaxed) > keep_max();
 }
 
+void gf_extent_populate(char *bytes, size_t size)
+{
+    size_t before = (uintptr_t)bytes % size_of(1);
+
+    (void)madvise(bytes - before, before + size, MADV_POPULATE_WRITE); /* a wish; Linux 5.14 */
+}
+
 void gf_extent_trim(void)
 {
     (void)kept_release(0, SIZE_MAX);

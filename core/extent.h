@@ -28,6 +28,9 @@
 void *gf_extent_take(size_t size);
 void gf_extent_give(void *extent);
 
+/* gf_extent_populate - these bytes are about to be written: one call instead of a fault a page. */
+void gf_extent_populate(char *bytes, size_t size);
+
 /* gf_extent_resize - grow or shrink, keeping what fits; may move. NULL: nothing has changed. */
 void *gf_extent_resize(void *extent, size_t size);
 

@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/extent.h"
 #include "core/random.h"
 #include "modules/keyspace/cursor.h"
 #include "shards/server.h"
@@ -70,11 +71,13 @@ static void read_fill(struct gf_cold_read *read, const char *record)
 
     if (!whole && record != read->data)
         record = memcpy(read->data, record, gf_stub_place_size(read->place));
-    if (!gf_cold_file_parse(&read->cold->file, read->place, record, &read->record))
+    if (!gf_cold_file_parse(&read->cold->file, read->place, record, &read->record)) {
         read->error = GF_ECORRUPT;
-    else if (whole)
+    } else if (whole) {
+        gf_extent_populate(whole->data + read->whole_offset, read->record.payload.size);
         memcpy(whole->data + read->whole_offset, read->record.payload.data,
                read->record.payload.size);
+    }
 }
 
 /* A long string gets its block here. false: the disk has it. */
