@@ -280,6 +280,12 @@ class Queues(Case):
         self.compare(("list3", "stream2"))
         self.check_peak(more=LIMIT / 2)   # for the blocks that were in memory
 
+    def test_a_rewrite_waits_for_the_blocks_that_it_reads_ahead(self):
+        self.start("--durability", "async")
+        self.fill()
+        self.rewrite()
+        self.assertLess(self.figure("cold_blocking_reads"), self.figure("cold_reads") / 10)
+
     def test_through_a_rewrite_and_starts(self):
         self.start("--durability", "async")
         self.fill()

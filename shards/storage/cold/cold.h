@@ -70,6 +70,13 @@ void gf_cold_keep_guests(struct gf_worker *worker, bool keeps);
 bool gf_cold_is_short(struct gf_worker *worker);
 bool gf_cold_room_is_coming(struct gf_worker *worker);
 
+/* The rewrite cannot pause within a piece of a long list or stream, so it waits between two.
+ *
+ * gf_cold_set_rewriting - around its steps.
+ * gf_cold_rewrite_awaits_extents - the blocks that those have asked for are still being read. */
+void gf_cold_set_rewriting(struct gf_worker *worker, bool is_rewriting);
+bool gf_cold_rewrite_awaits_extents(const struct gf_worker *worker);
+
 /* gf_cold_rewrite_fetch - the one with which the log's rewrite reads ahead; or NULL. */
 struct gf_fetch *gf_cold_rewrite_fetch(const struct gf_worker *worker);
 

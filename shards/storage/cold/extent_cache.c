@@ -20,6 +20,7 @@ struct entry {
     char *bytes;                   /* in it; NULL if they are lost */
     uint32_t pins;
     uint32_t used_ticks;
+    bool is_for_rewrite;
 };
 
 static struct entry *entry_of(struct gf_link *link)
@@ -95,7 +96,8 @@ static struct entry *entry_want(struct gf_cold *cold, struct gf_disk_extent *ext
     } else {
         cache_trim(cold, cache_size_max(cold, extent->size));
         it = gf_alloc(GF_MEMORY_BUFFERS, sizeof(*it));
-        *it = (struct entry){.extent = extent, .fetch.done = entry_fetched};
+        *it = (struct entry){
+            .extent = extent, .fetch.done = entry_fetched, .is_for_rewrite = cache->is_rewriting};
         gf_disk_extent_acquire(extent);
         cache->size += extent->size;
         gf_fetch_add_place(gf_extent_home(extent), &it->fetch, &extent->place);
@@ -148,6 +150,24 @@ char *gf_extent_read(struct gf_disk_extent *extent, bool *ret_is_new)
     *ret_is_new = true;
     entry_await(cold, entry);
     return entry->bytes;
+}
+
+void gf_cold_set_rewriting(struct gf_worker *worker, bool is_rewriting)
+{
+    if (worker->cold)
+        worker->cold->cache.is_rewriting = is_rewriting;
+}
+
+/* Only the furthest may be missing, so that the next piece finds its extent. */
+bool gf_cold_rewrite_awaits_extents(const struct gf_worker *worker)
+{
+    const struct gf_list *entries = worker->cold ? &worker->cold->cache.entries : NULL;
+    uint32_t count = 0;
+
+    for (const struct entry *it = entries ? entry_of(gf_list_peek_front(entries)) : NULL; it;
+         it = entry_of(gf_list_next(entries, &it->link)))
+        count += it->is_for_rewrite && !it->record;
+    return count > 1;
 }
 
 void gf_extent_cache_tick(struct gf_cold *cold)

@@ -13,6 +13,7 @@ struct gf_cold;
 struct gf_extent_cache {
     struct gf_list entries; /* the one that was used last is at the back; owned */
     uint64_t size;
+    bool is_rewriting;            /* the log's rewrite runs */
     struct gf_stack_local pinned; /* by the core's own stack */
 };
 

@@ -176,6 +176,7 @@ enum step {
     STEP_LOCK,    /* a command has the key that is next    */
     STEP_EXEC,    /* ... or has staged libraries           */
     STEP_FETCH,   /* the next values are being read        */
+    STEP_EXTENTS, /* ... or the next blocks of a long value */
 };
 
 static bool round_is_over(const struct gf_worker *worker)
@@ -232,6 +233,8 @@ static enum step compact_step(struct gf_worker *worker)
     /* One slice for each batch at least: what waits may be that of clients. */
     if (!compact->has_waited && gf_journal_waiting(worker->durable.journal) > waiting_limit(worker))
         return STEP_DISK;
+    if (compact->is_in_pieces && gf_cold_rewrite_awaits_extents(worker))
+        return STEP_EXTENTS;
     stop = gf_compact_keys_stop(worker);
     if (stop == compact->walk.cursor)
         return STEP_LOCK;
@@ -370,10 +373,12 @@ static void compact_done(struct gf_op *op, int result)
     enum step step;
 
     (void)result; /* always GF_OK */
+    gf_cold_set_rewriting(worker, true);
     do {
         step = compact_step(worker);
     } while (step == STEP_GO && worker->settings.command_slice_elements == 0 &&
              gf_core_clock_ns(worker->core) < end_ns);
+    gf_cold_set_rewriting(worker, false);
     compact->own += gf_journal_appended(worker->durable.journal) - start;
     if (step == STEP_GO) {
         compact_go_on(worker, is_late);
@@ -386,6 +391,8 @@ static void compact_done(struct gf_op *op, int result)
         compact_queue(worker);
     else if (step == STEP_EXEC)
         gf_timer_start(worker->core, &compact->rest, EXEC_LOOK_NS);
+    else if (step == STEP_EXTENTS)
+        gf_timer_start(worker->core, &compact->rest, GF_COLD_LOOK_NS);
     else if (step != STEP_NOTHING && step != STEP_FETCH &&
              !gf_durable_wait(worker, &compact->settle))
         compact_settled(worker, &compact->settle);
