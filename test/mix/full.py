@@ -98,7 +98,7 @@ def play_round(run, traffic):
     phases = {
         "a storm of writes": lambda: together(run, [traffic.writer] * 3 + [traffic.reader], 3),
         "20 small writes": lambda: [traffic.write_one(run.chance.choice(run.nodes)) for _ in range(20)],
-        "reads": lambda: together(run, [traffic.reader] * 8, 1),
+        "reads": lambda: together(run, [traffic.reader] * run.plan.readers, 1),
     }
     for phase, play in phases.items():
         play()

@@ -51,15 +51,16 @@ class Traffic:
 
     def delete_half(self):
         gone, self.keys = self.keys[::2], self.keys[1::2]
-        Conn(self.run.nodes[0]).pipeline([["DEL", key] for key in gone])
-        self.run.patiently(lambda: Conn(self.run.nodes[0]).surely(["DEL", key] for key in gone))
+        commands = [["PEXPIRE", key, 200] if self.run.plan.expires else ["DEL", key] for key in gone]
+        Conn(self.run.nodes[0]).pipeline(commands)
+        self.run.patiently(lambda: Conn(self.run.nodes[0]).surely(commands))
 
     def _name(self, chance, size):
         kind = chance.choice(["string"] * 4 + ["hash"] * (size < 100000))
         return f"{LINKED * (chance.random() < 1 / 8)}{kind}:{self.run.serial()}:{size}"
 
     def _size(self, chance):
-        if self.run.plan.largest > 100000 and chance.random() < 0.003:
+        if self.run.plan.largest > 100000 and chance.random() < self.run.plan.large_share:
             return chance.randrange(100000, self.run.plan.largest)
         return int(chance.choice([100, 1000, 1000, 20000]) * chance.uniform(0.5, 1))
 

@@ -36,5 +36,9 @@ class FullPlan:
         if layout == "single" and not self.site and not self.disk_mb:
             self.durability = pick([self.durability, "none"])
         self.cores = pick([1, 2, 4]) if layout == "single" else 2
+        self.memory_mb += 32 * (self.cores > 2 or layout in ("leader", "spread"))   # their code and pools take more
+        self.large_share = 0.003                     # of the values, if `largest` is large
+        self.readers = 8
+        self.expires = pick([0, 1])                  # room is made by expiry, and not by DEL
         self.answer_s = 2.0                          # that a write may take
         self.options = ""                            # further ones for the servers

@@ -21,10 +21,11 @@
 #define CENSUS_KEY_PART 4    /* of the data: no single key that is drawn stands for more */
 #define USUAL_COPIES 3u
 #define SIZE_SAMPLES 2u
-#define EXCUSED_PART 16   /* of maxmemory */
-#define QUEUED_PART 32    /* the same */
-#define COPIED_PART 128   /* the same */
-#define DELIVERY_PART 256 /* the same: with so many copies queued, couriers do not rest */
+#define EXCUSED_PART 16      /* of maxmemory */
+#define COLD_EXCUSED_PART 12 /* ... where each read may need a stack of its own */
+#define QUEUED_PART 32       /* the same */
+#define COPIED_PART 128      /* the same */
+#define DELIVERY_PART 256    /* the same: with so many copies queued, couriers do not rest */
 
 bool gf_ledger_may_evict(const struct gf_worker *worker, uint32_t db,
                          const struct gf_object *object)
@@ -232,7 +233,8 @@ int64_t gf_ledger_excused_size(struct gf_worker *worker, int64_t room, bool is_p
 
     ledger->seen_written_size = written;
     passing = debt_pay(&ledger->passing, passing, paid, is_paid);
-    return gf_at_most(passing + gf_at_most(queued, limit / QUEUED_PART), limit / EXCUSED_PART) +
+    return gf_at_most(passing + gf_at_most(queued, limit / QUEUED_PART),
+                      limit / (worker->settings.cold_size > 0 ? COLD_EXCUSED_PART : EXCUSED_PART)) +
            gf_passing_size(worker);
 }
 
