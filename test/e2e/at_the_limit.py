@@ -14,7 +14,7 @@ from full_disk import INSIDE, mount, run_with_own_mounts
 from spread_nodes import info
 from support import resp
 from support.fixture import eventually, start_server
-from support.server import SANITIZED, SANITIZED
+from support.server import SANITIZED
 
 MB = 1 << 20
 LIMIT = 32 * MB
@@ -60,7 +60,6 @@ class Case(unittest.TestCase):
 
     def check_peak(self, more=0):
         if not SANITIZED:
-            if not SANITIZED:
             self.assertLess(self.server.peak_rss_bytes(), 1.25 * LIMIT + more)
 
 

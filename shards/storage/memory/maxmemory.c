@@ -299,7 +299,7 @@ static bool purge_allocator(struct gf_worker *worker)
     int64_t limit = gf_usage_limit(worker);
     int64_t worth =
         gf_ledger_is_overdrawn(worker)
-            ? limit / PURGE_PART_OVERDRAWN
+            ? gf_at_least(limit / PURGE_PART_OVERDRAWN, PURGE_SIZE_MIN / 4)
             : gf_at_least(gf_at_least(limit / PURGE_PART, PURGE_SIZE_MIN), memory->outside_low / 2);
 
     if (worker->core->count == 1 || memory->excess > 0 ||

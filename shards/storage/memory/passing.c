@@ -117,7 +117,7 @@ static bool has_turn(const struct gf_worker *worker, const struct gf_reservation
     int64_t size = view->size + it->wanted_size;
 
     if (gf_ledger_is_overdrawn(worker)) /* any more would evict */
-        budget /= OVERDRAWN_PART;
+        budget = (budget + OVERDRAWN_PART - 1) / OVERDRAWN_PART;
     if (budget == 0 || (is_small(worker, it) && view->small_size + it->wanted_size <= budget / 4))
         return true;
     if (it->since_ns > view->oldest_ns || (it->is_request && is_over(worker, budget)) ||
