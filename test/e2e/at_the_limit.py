@@ -68,13 +68,15 @@ class Feeds(Case):
         return [fields[fields.index(b"event") + 1] for _, fields in reply]
 
     def test_a_few_writes_do_not_evict_the_cache_into_the_feed(self):
-        self.start(*CACHE)
-        self.fill("old", 30000, 1000)
+        """Eviction wins room only beyond the holes and free pages that a heap keeps, about 1/64. And a
+        feed's first use takes 2 MB for code and pools, whatever the limit."""
+        self.start(*CACHE, "--maxmemory", 3 * LIMIT)
+        self.fill("old", 95000, 1000)
         count = self.call("DBSIZE")
         self.call("FEED.CREATE changes VALUES")
         self.fill("new", 20, 1000)
         self.until(lambda: self.call("XLEN changes") >= 20 and self.figure("hints_keys") == 0)
-        self.assertGreater(self.call("DBSIZE"), 0.9 * count)
+        self.assertGreater(self.call("DBSIZE"), 0.96 * count)
 
     def test_a_stream_keeps_to_its_share(self):
         self.start(*CACHE)

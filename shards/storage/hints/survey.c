@@ -15,7 +15,8 @@
 #define TICK_KEYS 512 /* of one destination: about 0.2 ms */
 #define LIMIT_DEFAULT (UINT64_C(256) << 20)
 #define MAXMEMORY_PART 16u
-#define PUBLISH_PART 32 /* of the limit: a smaller change waits for the tick */
+#define PUBLISH_PART 32        /* of the limit: a smaller change waits for the tick */
+#define PUBLISH_SIZE_MAX 8192u /* ... since keys are evicted for hints that the ledger misses */
 #define STUCK_NS UINT64_C(2000000000)
 
 /* The last sight of one destination's hints in one partition, which may be lent at a tick. */
@@ -121,7 +122,7 @@ void gf_survey_add(struct gf_worker *worker, struct gf_partition *partition, uin
                    int64_t size)
 {
     struct tally *tally = &survey_of(worker)->tallies[index];
-    int64_t step = (int64_t)gf_survey_limit(worker) / PUBLISH_PART;
+    int64_t step = (int64_t)gf_lesser(gf_survey_limit(worker) / PUBLISH_PART, PUBLISH_SIZE_MAX);
 
     partition->hint_sizes[index] += size;
     tally->unpublished += size;

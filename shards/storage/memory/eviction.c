@@ -308,11 +308,14 @@ uint64_t gf_eviction_coldness_ms(struct gf_worker *worker)
     return 0;
 }
 
-/* Bytes of what is short: the memory, and the file too if it is full. */
+/* Bytes of what is short: the memory, and the file too if it is full. The copies that evictions
+ * leave in feeds are excused (ledger.h). */
 static int64_t short_size(const struct gf_worker *worker)
 {
-    return worker->heap->stubs && worker->heap->stubs->is_full ? gf_eviction_data_size(worker)
-                                                               : gf_core_data_size(worker->core);
+    bool is_full = worker->heap->stubs && worker->heap->stubs->is_full;
+
+    return (is_full ? gf_eviction_data_size(worker) : gf_core_data_size(worker->core)) -
+           worker->maxmemory.ledger.queued.unpaid_size;
 }
 
 /* Returns how many keys went. */

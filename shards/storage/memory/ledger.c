@@ -21,7 +21,8 @@
 #define CENSUS_KEY_PART 4    /* of the data: no single key that is drawn stands for more */
 #define USUAL_COPIES 3u
 #define SIZE_SAMPLES 2u
-#define EXCUSED_PART 16      /* of maxmemory */
+#define COPY_COST 4     /* of a byte for a feed: in its hint, a reply, a request and the stream */
+#define EXCUSED_PART 16 /* of maxmemory */
 #define COLD_EXCUSED_PART 12 /* ... where each read may need a stack of its own */
 #define QUEUED_PART 32       /* the same */
 #define COPIED_PART 128      /* the same */
@@ -211,6 +212,12 @@ static uint64_t copies_count(const struct gf_worker *worker)
     return worker->layout.mixes_leaders ? worker->settings.cluster_copies ?: USUAL_COPIES : 1;
 }
 
+static int64_t excused_size_max(const struct gf_worker *worker)
+{
+    return gf_usage_limit(worker) /
+           (worker->settings.cold_size > 0 ? COLD_EXCUSED_PART : EXCUSED_PART);
+}
+
 /* Returns what is unpaid of `size`. */
 static int64_t debt_pay(struct gf_debt *debt, int64_t size, int64_t paid_size, bool is_paid)
 {
@@ -233,8 +240,7 @@ int64_t gf_ledger_excused_size(struct gf_worker *worker, int64_t room, bool is_p
 
     ledger->seen_written_size = written;
     passing = debt_pay(&ledger->passing, passing, paid, is_paid);
-    return gf_at_most(passing + gf_at_most(queued, limit / QUEUED_PART),
-                      limit / (worker->settings.cold_size > 0 ? COLD_EXCUSED_PART : EXCUSED_PART)) +
+    return gf_at_most(passing + gf_at_most(queued, limit / QUEUED_PART), excused_size_max(worker)) +
            gf_passing_size(worker);
 }
 
@@ -252,7 +258,10 @@ bool gf_ledger_may_queue_copy(struct gf_worker *worker, uint64_t size)
                        ? gf_at_most(limit / COPIED_PART - debt->unpaid_size,
                                     limit / QUEUED_PART + gf_usage_room(worker))
                        : limit / QUEUED_PART - debt->unpaid_size;
+    /* Passing memory draws on the same excuse. Beyond that, each copy would evict the next key. */
+    int64_t excusable = excused_size_max(worker) - worker->maxmemory.ledger.passing.unpaid_size;
 
+    left = gf_at_most(left, excusable / COPY_COST - debt->unpaid_size);
     if (debt->unpaid_size > limit / DELIVERY_PART)
         worker->memory_hooks->deliver(worker);
     if (worker->maxmemory.excess > 0 || (int64_t)size > left)

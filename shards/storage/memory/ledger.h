@@ -66,7 +66,7 @@ uint64_t gf_ledger_written_size(const struct gf_worker *worker);
  */
 int64_t gf_ledger_excused_size(struct gf_worker *worker, int64_t room, bool is_paid);
 
-/* gf_ledger_is_overdrawn - at the last look, more was passing than is excused. */
+/* gf_ledger_is_overdrawn - at the last look, so much was passing that little more is excused. */
 bool gf_ledger_is_overdrawn(const struct gf_worker *worker);
 
 /* gf_ledger_may_queue_copy - the value of an evicted key may go into a feed, where it takes as much
