@@ -218,10 +218,13 @@ static int64_t excused_size_max(const struct gf_worker *worker)
            (worker->settings.cold_size > 0 ? COLD_EXCUSED_PART : EXCUSED_PART);
 }
 
-/* Returns what is unpaid of `size`. */
-static int64_t debt_pay(struct gf_debt *debt, int64_t size, int64_t paid_size, bool is_paid)
+/* Takes what it can use of `*funds`. Returns what is unpaid of `size`. */
+static int64_t debt_pay(struct gf_debt *debt, int64_t size, int64_t *funds, bool is_paid)
 {
-    debt->paid_size = is_paid ? size : gf_at_most(debt->paid_size + paid_size, size);
+    int64_t payment = gf_at_most(*funds, size - debt->paid_size);
+
+    *funds -= gf_at_least(payment, 0);
+    debt->paid_size = is_paid ? size : debt->paid_size + payment;
     return debt->unpaid_size = size - debt->paid_size;
 }
 
@@ -236,10 +239,10 @@ int64_t gf_ledger_excused_size(struct gf_worker *worker, int64_t room, bool is_p
     int64_t paid = (int64_t)(gf_less(written, ledger->seen_written_size) * copies_count(worker));
     int64_t passing = -room - gf_server_memory_of(server, GF_MEMORY_DATA) - gf_usage_holes(server) -
                       NODE_SUM(worker, file_live_size);
-    int64_t queued = debt_pay(&ledger->queued, queued_size(worker), paid, is_paid);
+    int64_t queued = debt_pay(&ledger->queued, queued_size(worker), &paid, is_paid);
 
     ledger->seen_written_size = written;
-    passing = debt_pay(&ledger->passing, passing, paid, is_paid);
+    passing = debt_pay(&ledger->passing, passing, &paid, is_paid);
     return gf_at_most(passing + gf_at_most(queued, limit / QUEUED_PART), excused_size_max(worker)) +
            gf_passing_size(worker);
 }

@@ -59,7 +59,7 @@ uint64_t gf_ledger_written_size(const struct gf_worker *worker);
 
 /* gf_ledger_excused_size - bytes by which the node may pass its limit without evicting. Reads evict
  * nothing, and nor do the entries that evictions leave in feeds: passing and queued memory count
- * only as far as writes have come since they grew, byte for byte.
+ * only as far as writes have come since they grew. A written byte pays for one byte of either.
  *
  * room       gf_usage_room
  * is_paid    all that is held now is to count
