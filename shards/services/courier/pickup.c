@@ -10,15 +10,18 @@
 #define STEP_KEYS 256u
 #define ROUND_SIZE_MAX (4u << 20)
 #define MAXMEMORY_PART 128u /* for the rounds of all cores; each has a few copies of its bytes */
-#define COPIED_PART 4u /* of that: the rounds of all nodes meet at the copies of a feed's stream */
+#define TIGHT_PART 6u       /* of that */
 
 bool gf_pickup_has_room(const struct gf_pickup *pickup)
 {
     const struct gf_worker *worker = pickup->courier->worker;
     uint64_t share = worker->settings.maxmemory / MAXMEMORY_PART / worker->server->cores_count;
 
-    if (worker->layout.mixes_leaders && pickup->courier->index < GF_SITE_INDEX)
-        share /= COPIED_PART;
+    /* Over the limit, clients wait and couriers do not. With spread copies, the rounds of all
+     * nodes meet at the copies of a feed's stream. */
+    if (worker->maxmemory.is_overfull ||
+        (worker->layout.mixes_leaders && pickup->courier->index < GF_SITE_INDEX))
+        share /= TIGHT_PART;
     return pickup->keys_count < pickup->keys_max &&
            pickup->size < (pickup->size_limit ?: ROUND_SIZE_MAX) &&
            (share == 0 || pickup->size < share);

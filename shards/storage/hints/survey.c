@@ -17,7 +17,7 @@
 #define MAXMEMORY_PART 16u
 #define PUBLISH_PART 32        /* of the limit: a smaller change waits for the tick */
 #define PUBLISH_SIZE_MAX 8192u /* ... since keys are evicted for hints that the ledger misses */
-#define STUCK_NS UINT64_C(2000000000)
+#define STUCK_NS UINT64_C(1500000000)
 
 /* The last sight of one destination's hints in one partition, which may be lent at a tick. */
 struct sight {

@@ -30,7 +30,7 @@ uint64_t gf_survey_limit(const struct gf_worker *worker);
 uint32_t gf_survey_above(const struct gf_worker *worker, uint64_t size);
 uint32_t gf_survey_full(const struct gf_worker *worker);
 
-/* gf_survey_stuck - those that have been full for two seconds, without getting smaller. */
+/* gf_survey_stuck - those that have been full for 1.5 s, without getting smaller. */
 uint32_t gf_survey_stuck(const struct gf_worker *worker);
 
 /* gf_survey_horizon_ms - a partition of this core has no hint from before this time; or 0. */

@@ -20,7 +20,9 @@
 #define UPKEEP_PARTITIONS 128u /* in that time, at most */
 #define STEP_TRIES 64          /* candidates of one step, about 0.1 ms */
 #define STEP_SIZE 16384        /* bytes of one step at most: then pages are looked for */
-#define STEP_SLACK 4096        /* bytes more than needed, so that not every write evicts */
+#define REST_FACTOR 16u /* after a search in vain, the next waits so many times its duration */
+#define REST_NS_MAX 20000000u
+#define STEP_SLACK 4096 /* bytes more than needed, so that not every write evicts */
 
 bool gf_eviction_takes_all(const struct gf_worker *worker)
 {
@@ -287,6 +289,21 @@ static struct gf_evict_source source_of(struct gf_worker *worker)
     };
 }
 
+/* Keys count as evictable also while a feed has no room for their hints. Then each write would
+ * search them in vain, and so would each step of the courier that they wait for. */
+static bool is_resting(const struct gf_worker *worker)
+{
+    return worker->core->now_ns < worker->maxmemory.search_ns;
+}
+
+static void rest_begin(struct gf_worker *worker, uint64_t began_ns)
+{
+    uint64_t now_ns = gf_core_clock_ns(worker->core);
+
+    worker->maxmemory.search_ns =
+        now_ns + gf_lesser(REST_FACTOR * (now_ns - began_ns), REST_NS_MAX);
+}
+
 uint64_t gf_eviction_coldness_ms(struct gf_worker *worker)
 {
     struct gf_evictor *evictor = &worker->maxmemory.evictor;
@@ -294,6 +311,8 @@ uint64_t gf_eviction_coldness_ms(struct gf_worker *worker)
     uint64_t now_ms = gf_core_now_ms(worker->core), seed = gf_worker_seed(worker);
     struct gf_victim victim;
 
+    if (is_resting(worker))
+        return 0;
     gf_evictor_want(evictor, GF_VICTIMS_IN_MEMORY);
     for (uint32_t i = 0;
          i < STEP_TRIES && gf_evictor_next(evictor, &source, &seed, now_ms, &victim); i++) {
@@ -343,16 +362,20 @@ static uint32_t evict(struct gf_worker *worker, int64_t size)
 bool gf_eviction_step(struct gf_worker *worker, int64_t size)
 {
     uint64_t expired = worker->counters.keys_expired;
+    uint64_t began_ns;
     uint32_t count;
 
     /* What goes while the log is read is missed by its commands, and written down by nobody. */
-    if (worker->memory_hooks->is_replaying(worker))
+    if (worker->memory_hooks->is_replaying(worker) || is_resting(worker))
         return false;
     if (!has_keys(worker))
         gf_eviction_count(worker);
     if (!has_keys(worker))
         return false;
+    began_ns = gf_core_clock_ns(worker->core);
     count = evict(worker, (size < STEP_SIZE ? size : STEP_SIZE) + STEP_SLACK);
+    if (count == 0 && worker->destinations)
+        rest_begin(worker, began_ns);
     worker->maxmemory.is_stuck = count == 0;
     worker->maxmemory.lacks_values |= count == 0;
     worker->counters.keys_evicted += count - (worker->counters.keys_expired - expired);

@@ -21,12 +21,14 @@
 #define CENSUS_KEY_PART 4    /* of the data: no single key that is drawn stands for more */
 #define USUAL_COPIES 3u
 #define SIZE_SAMPLES 2u
+#define WRITES_NS 200000000u /* after the last one, their buffers may still grow */
 #define COPY_COST 4     /* of a byte for a feed: in its hint, a reply, a request and the stream */
 #define EXCUSED_PART 16 /* of maxmemory */
-#define COLD_EXCUSED_PART 12 /* ... where each read may need a stack of its own */
-#define QUEUED_PART 32       /* the same */
-#define COPIED_PART 128      /* the same */
-#define DELIVERY_PART 256    /* the same: with so many copies queued, couriers do not rest */
+#define COLD_EXCUSED_PART 13   /* ... where each read may need a stack of its own */
+#define WRITES_EXCUSED_PART 22 /* ... to which it may grow while writes come */
+#define QUEUED_PART 32         /* of maxmemory */
+#define COPIED_PART 128        /* the same */
+#define DELIVERY_PART 256      /* the same: with so many copies queued, couriers do not rest */
 
 bool gf_ledger_may_evict(const struct gf_worker *worker, uint32_t db,
                          const struct gf_object *object)
@@ -240,11 +242,19 @@ int64_t gf_ledger_excused_size(struct gf_worker *worker, int64_t room, bool is_p
     int64_t passing = -room - gf_server_memory_of(server, GF_MEMORY_DATA) - gf_usage_holes(server) -
                       NODE_SUM(worker, file_live_size);
     int64_t queued = debt_pay(&ledger->queued, queued_size(worker), &paid, is_paid);
+    int64_t size_max = excused_size_max(worker);
 
+    if (written != ledger->seen_written_size)
+        ledger->written_ns = worker->core->now_ns;
     ledger->seen_written_size = written;
+    /* The rest of the excuse is for readers. Beside writes, it would add to what those
+     * overshoot. */
+    if (worker->core->now_ns < ledger->written_ns + WRITES_NS)
+        size_max =
+            gf_at_most(size_max, gf_at_least(ledger->excused_size, limit / WRITES_EXCUSED_PART));
     passing = debt_pay(&ledger->passing, passing, &paid, is_paid);
-    return gf_at_most(passing + gf_at_most(queued, limit / QUEUED_PART), excused_size_max(worker)) +
-           gf_passing_size(worker);
+    ledger->excused_size = gf_at_most(passing + gf_at_most(queued, limit / QUEUED_PART), size_max);
+    return ledger->excused_size + gf_passing_size(worker);
 }
 
 bool gf_ledger_is_overdrawn(const struct gf_worker *worker)

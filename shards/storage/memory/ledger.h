@@ -35,6 +35,8 @@ struct gf_ledger {
     uint32_t next_probed;            /* index into gf_worker.owned */
     uint64_t seen_written_size;      /* of the node, at the last gf_ledger_excused_size */
     struct gf_debt passing, queued;  /* the same */
+    int64_t excused_size;            /* the same, without the budget of passing.h */
+    uint64_t written_ns;             /* when seen_written_size last changed */
 };
 
 /* Of the node. */

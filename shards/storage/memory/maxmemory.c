@@ -170,15 +170,18 @@ static int64_t look(struct gf_worker *worker)
 /* ---- Who waits ---- */
 
 /* A write that was admitted runs, with or without room. So half of what is expected counts already;
- * the other half lets eviction get ahead without anybody waiting. */
+ * the other half lets eviction get ahead without anybody waiting. What is excused uses up the
+ * leeway. */
 static bool must_wait(const struct gf_worker *worker, int64_t room)
 {
     const struct gf_maxmemory *memory = &worker->maxmemory;
     int64_t limit = gf_usage_limit(worker);
     bool is_falling = memory->excess > 0 || memory->has_garbage;
+    int64_t leeway = gf_at_most(limit / (is_falling ? WAIT_PART_FALLING : WAIT_PART),
+                                limit / WAIT_PART_FALLING - memory->ledger.excused_size);
 
     room += memory->excess - node_expected(worker) / 2;
-    return room < -(limit / (is_falling ? WAIT_PART_FALLING : WAIT_PART));
+    return room < -gf_at_least(leeway, 0);
 }
 
 static bool is_crowded(const struct gf_worker *worker)

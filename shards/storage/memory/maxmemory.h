@@ -59,6 +59,7 @@ struct gf_maxmemory {
     int64_t outside_low;      /* ... at least, since the allocator was last purged */
     int64_t visited_peak;     /* bytes of data outside of slabs, since gf_reclaim_visited purged */
     uint64_t measured_ns;     /* when `outside` was measured; 0: it is due */
+    uint64_t search_ns;       /* no search for victims begins before */
     uint64_t limit;           /* the maxmemory that was last applied */
     int64_t excess;           /* bytes over the limit that writes need not make room for */
     int64_t relief;           /* bytes that a leader keeps free because a follower is too full */
