@@ -69,6 +69,16 @@ static bool yields_to_clients(const struct gf_worker *worker, uint32_t covering)
         worker, covering & gf_survey_above(worker, gf_survey_limit(worker) / 2), GF_EVENT_EXPIRED);
 }
 
+/* Writers stop at the limit. Evictions go a little further, without values, or a storm of writes
+ * would take the node beyond maxmemory while nothing can go. */
+static bool evictions_wait(const struct gf_worker *worker, uint32_t covering)
+{
+    uint64_t limit = gf_survey_limit(worker);
+
+    return gf_feed_hints_wanted(worker, covering & gf_survey_above(worker, limit + limit / 4),
+                                GF_EVENT_EVICTED);
+}
+
 static void overdue_add(struct gf_buf *overdue, struct gf_bytes key)
 {
     if (overdue->size >= OVERDUE_SIZE_MAX)
@@ -101,8 +111,7 @@ bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_obje
         return true;
     if (evicts)
         return gf_destinations_keep(worker->destinations, key) ||
-               gf_feed_hints_wanted(worker, covering & gf_survey_full(worker), class) ||
-               is_absent(worker, keyspace, key);
+               evictions_wait(worker, covering) || is_absent(worker, keyspace, key);
     if (yields_to_clients(worker, covering))
         return true;
     if (!gf_object_is_stub(object) || gf_object_is_long_stub(object) || disk_is_full(worker) ||
@@ -148,9 +157,10 @@ static bool eviction_affords_value(struct gf_key_edit *edit)
 {
     struct gf_worker *worker = edit->cause.worker;
     const struct gf_object *object = gf_key_edit_peek(edit, 0, 0);
+    uint32_t feeds = gf_hints_covering(worker, edit->key) & GF_ALL_FEEDS;
 
-    if (!object || gf_object_is_stub(object) ||
-        !gf_feed_hints_want_values(worker, gf_hints_covering(worker, edit->key), GF_EVENT_EVICTED))
+    if (!object || gf_object_is_stub(object) || (feeds & gf_survey_full(worker)) ||
+        !gf_feed_hints_want_values(worker, feeds, GF_EVENT_EVICTED))
         return false;
     return gf_ledger_may_queue_copy(worker, gf_object_is_structure(object)
                                                 ? gf_hint_memory(worker, object)
