@@ -74,9 +74,13 @@ void gf_pause_hold(struct gf_conn *conn)
 }
 
 /* A node's own circuits bring shared commands, and parts of requests that were admitted elsewhere.
- * A restart does not end a shared pause, so an operator must be able to log in. */
+ * A restart does not end a shared pause, so an operator must be able to log in. Changes that were
+ * acknowledged before go on to feeds, and between two sites. */
 bool gf_pause_spares(const struct gf_conn *conn, const struct gf_command *command)
 {
+    if (conn->session.is_courier ||
+        (conn->worker->pause.writes_only && (command->more_flags & GF_EDITS_HINTS)))
+        return true;
     if (conn->session.is_circuit)
         return conn->session.user == GF_USER_UNCHECKED;
     return (command->flags & GF_NO_AUTH) && conn->worker->settings.client_pause_status[0];
