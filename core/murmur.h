@@ -34,3 +34,15 @@ static inline uint64_t gf_murmur64(struct gf_bytes bytes, uint64_t seed)
 {
     return gf_murmur64_paced(bytes, seed, NULL);
 }
+
+/* gf_murmur64_invert - the eight bytes that have this hash. Each step of it can be undone. */
+static inline uint64_t gf_murmur64_invert(uint64_t hash, uint64_t seed)
+{
+    const uint64_t m = 0xc6a4a7935bd1e995u, inverse = 0x5f7a0ea7e59b19bdu; /* modulo 2^64 */
+    uint64_t k;
+
+    hash = (hash ^ hash >> 47) * inverse;
+    hash = (hash ^ hash >> 47) * inverse;
+    k = (hash ^ seed ^ 8 * m) * inverse;
+    return (k ^ k >> 47) * inverse;
+}

@@ -3,10 +3,17 @@ gf_library(modules
   builtin/defrag.c
 
   sites/cell.c
+  sites/commands.c
+  sites/deadline.c
   sites/effect.c
   sites/hint.c
+  sites/list_write.c
+  sites/marks.c
+  sites/marks_write.c
   sites/merge.c
   sites/message.c
+  sites/order.c
+  sites/replace.c
   sites/refusal.c
   sites/send.c
   sites/value.c

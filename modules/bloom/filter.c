@@ -154,16 +154,16 @@ struct gf_bloom_hash gf_bloom_hash(struct gf_bytes item, struct gf_pace *pace)
     return (struct gf_bloom_hash){.first = first, .step = gf_murmur64_paced(item, first, pace)};
 }
 
-static uint64_t bit_of(const struct gf_bloom_shape *shape, struct gf_bloom_hash hash, uint32_t i)
+uint64_t gf_bloom_bit_of(const struct gf_bloom_shape *shape, struct gf_bloom_hash hash, uint32_t i)
 {
     return (hash.first + i * hash.step) %
            (shape->log2_bits > 0 ? (uint64_t)1 << shape->log2_bits : shape->bits);
 }
 
-static bool layer_has(const struct gf_bloom_layer *layer, struct gf_bloom_hash hash)
+bool gf_bloom_layer_has(const struct gf_bloom_layer *layer, struct gf_bloom_hash hash)
 {
     for (uint32_t i = 0; i < layer->shape.hashes; i++) {
-        uint64_t bit = bit_of(&layer->shape, hash, i);
+        uint64_t bit = gf_bloom_bit_of(&layer->shape, hash, i);
 
         if (!((uint8_t)layer->bits[bit / 8] >> bit % 8 & 1))
             return false;
@@ -174,7 +174,7 @@ static bool layer_has(const struct gf_bloom_layer *layer, struct gf_bloom_hash h
 void gf_bloom_layer_set(struct gf_bloom_layer *layer, struct gf_bloom_hash hash)
 {
     for (uint32_t i = 0; i < layer->shape.hashes; i++) {
-        uint64_t bit = bit_of(&layer->shape, hash, i);
+        uint64_t bit = gf_bloom_bit_of(&layer->shape, hash, i);
 
         ((uint8_t *)layer->bits)[bit / 8] |= 1u << bit % 8;
     }
@@ -184,7 +184,7 @@ void gf_bloom_layer_set(struct gf_bloom_layer *layer, struct gf_bloom_hash hash)
 bool gf_bloom_has(const struct gf_bloom *bloom, struct gf_bloom_hash hash)
 {
     for (uint32_t i = bloom->head.layers; i > 0; i--) {
-        if (layer_has(&bloom->layers[i - 1], hash))
+        if (gf_bloom_layer_has(&bloom->layers[i - 1], hash))
             return true;
     }
     return false;

@@ -66,6 +66,11 @@ bool gf_bloom_add(struct gf_bloom *bloom, struct gf_bloom_hash hash);
 /* gf_bloom_trim - frees the reserved layers that were not needed. */
 void gf_bloom_trim(struct gf_bloom *bloom);
 
+bool gf_bloom_layer_has(const struct gf_bloom_layer *layer, struct gf_bloom_hash hash);
+
+/* gf_bloom_bit_of - the number of an item's `i`th bit in a layer. */
+uint64_t gf_bloom_bit_of(const struct gf_bloom_shape *shape, struct gf_bloom_hash hash, uint32_t i);
+
 /* gf_bloom_layer_set - sets the bits of an item, and counts nothing. */
 void gf_bloom_layer_set(struct gf_bloom_layer *layer, struct gf_bloom_hash hash);
 

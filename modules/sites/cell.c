@@ -1,6 +1,14 @@
 /* Two versions of a cell become one, whatever the order in which they arrive. */
 #include "modules/sites/cell.h"
 
+#include <float.h>
+#include <math.h>
+#include <stdio.h>
+
+#define ROUNDING 1e-12 /* of a number: more than a few additions lose */
+#define PLAIN_MIN 1e-4 /* between these, %.15g writes no exponent */
+#define PLAIN_MAX 1e15
+
 uint64_t gf_site_cell_newest(const struct gf_site_cell *cell)
 {
     return gf_stamp_max(cell->stamp, gf_stamp_max(cell->sums[0].stamp, cell->sums[1].stamp));
@@ -28,6 +36,8 @@ bool gf_site_cell_erase(struct gf_site_cell *cell, uint64_t floor)
             is_changed = true;
         }
     }
+    if (is_changed)
+        cell->value = (struct gf_bytes){0};
     return is_changed;
 }
 
@@ -47,10 +57,21 @@ bool gf_site_cell_join(struct gf_site_cell *cell, const struct gf_site_cell *oth
             is_changed = true;
         }
     }
+    if (is_changed)
+        cell->value = (struct gf_bytes){0};
     return is_changed;
 }
 
-struct gf_bytes gf_site_text_add(struct gf_bytes value, int64_t amount, char *text)
+bool gf_site_cell_has_sums_of(const struct gf_site_cell *cell, const struct gf_site_cell *other)
+{
+    return cell->sums[0].stamp == other->sums[0].stamp &&
+           cell->sums[1].stamp == other->sums[1].stamp;
+}
+
+/* ---- values ---- */
+
+/* Modulo 2^64, so that it can be undone. */
+static struct gf_bytes integer_add(struct gf_bytes value, int64_t amount, char *text)
 {
     int64_t number;
 
@@ -58,6 +79,73 @@ struct gf_bytes gf_site_text_add(struct gf_bytes value, int64_t amount, char *te
         return value;
     return gf_bytes_of_i64(text, (int64_t)((uint64_t)number + (uint64_t)amount));
 }
+
+static double real_total(const struct gf_site_cell *cell)
+{
+    return cell->sums[0].real + cell->sums[1].real + (double)gf_site_cell_total(cell);
+}
+
+/* INCRBYFLOAT computes with more digits than a double has, so its users never see the last two. */
+static struct gf_bytes real_add(struct gf_bytes value, double amount, bool rounds, char *text)
+{
+    double number;
+
+    if (!gf_bytes_parse_double(value, &number) || isinf(number))
+        return value;
+    number = fmax(fmin(number + amount, DBL_MAX), -DBL_MAX);
+    if (rounds && fabs(number) >= PLAIN_MIN && fabs(number) < PLAIN_MAX)
+        return (struct gf_bytes){text, (size_t)snprintf(text, GF_DOUBLE_TEXT_MAX, "%.15g", number)};
+    return (struct gf_bytes){text, gf_double_format(text, number)};
+}
+
+void gf_site_cell_take_value(struct gf_site_cell *cell, struct gf_bytes value)
+{
+    if (gf_site_cell_is_real(cell)) {
+        cell->value = value;
+        cell->base = real_add(value, -real_total(cell), false, cell->base_text);
+    } else {
+        cell->base = integer_add(value, -gf_site_cell_total(cell), cell->base_text);
+    }
+}
+
+static struct gf_bytes base_of(const struct gf_site_cell *cell)
+{
+    return cell->has_base ? cell->base : GF_BYTES("0");
+}
+
+struct gf_bytes gf_site_cell_value(const struct gf_site_cell *cell, char *text)
+{
+    if (!gf_site_cell_is_real(cell))
+        return integer_add(base_of(cell), gf_site_cell_total(cell), text);
+    if (cell->value.data)
+        return cell->value;
+    return real_add(base_of(cell), real_total(cell), gf_site_id_kind(cell->id) != GF_SITE_ZSET,
+                    text);
+}
+
+bool gf_site_cell_overflows(const struct gf_site_cell *cell)
+{
+    int64_t number;
+
+    return gf_site_cell_has_sums(cell) && !gf_site_cell_is_real(cell) &&
+           gf_bytes_parse_i64(base_of(cell), &number) &&
+           __builtin_add_overflow(number, gf_site_cell_total(cell), &number);
+}
+
+bool gf_site_bases_agree(const struct gf_site_cell *a, const struct gf_site_cell *b)
+{
+    double first, second;
+
+    if (gf_bytes_equal(base_of(a), base_of(b)))
+        return true;
+    return (gf_site_cell_is_real(a) || gf_site_cell_is_real(b)) &&
+           gf_bytes_parse_double(base_of(a), &first) &&
+           gf_bytes_parse_double(base_of(b), &second) && isfinite(first) &&
+           fabs(first - second) <=
+               ROUNDING * (fabs(first) + fabs(real_total(a)) + fabs(real_total(b)));
+}
+
+/* ---- bytes ---- */
 
 void gf_site_put_u64(struct gf_buf *out, uint64_t value)
 {
@@ -98,13 +186,24 @@ void gf_site_put_stamps(struct gf_buf *out, const struct gf_site_cell *cell)
     }
 }
 
+void gf_site_put_reals(struct gf_buf *out, const struct gf_site_cell *cell)
+{
+    gf_site_put_u64(out, cell->sums[0].has_real + 2u * cell->sums[1].has_real);
+    for (size_t i = 0; i < GF_COUNT(cell->sums); i++) {
+        uint64_t bits;
+
+        memcpy(&bits, &cell->sums[i].real, sizeof(bits));
+        if (cell->sums[i].has_real)
+            gf_site_put_u64(out, __builtin_bswap64(bits)); /* round numbers get short */
+    }
+}
+
 struct gf_bytes gf_site_load_id(struct gf_loader *loader)
 {
     struct gf_bytes id = gf_load_bytes(loader);
     enum gf_site_kind kind = id.size > 0 ? gf_site_id_kind(id) : GF_SITE_NONE;
 
-    if (kind == GF_SITE_NONE || kind > GF_SITE_ZSET ||
-        (id.size > 1 && !gf_site_kind_is_collection(kind)))
+    if (kind == GF_SITE_NONE || kind > GF_SITE_LAYER || (id.size > 1 && kind < GF_SITE_HASH))
         gf_loader_fail(loader);
     return id;
 }
@@ -122,6 +221,23 @@ void gf_site_load_stamps(struct gf_loader *loader, struct gf_site_cell *cell)
         sum->total = gf_load_i64(loader);
         if (!gf_stamp_is_of(sum->stamp, site) || sum->born > sum->stamp ||
             sum->born < cell->stamp || !gf_site_sum_fits(sum->total)) {
+            *sum = (struct gf_site_sum){0};
+            gf_loader_fail(loader);
+        }
+    }
+}
+
+void gf_site_load_reals(struct gf_loader *loader, struct gf_site_cell *cell)
+{
+    uint64_t sites = gf_site_load_up_to(loader, 3);
+
+    for (uint8_t site = 0; site < 2; site++) {
+        struct gf_site_sum *sum = &cell->sums[site];
+        uint64_t bits = sites >> site & 1 ? __builtin_bswap64(gf_load_u64(loader)) : 0;
+
+        sum->has_real = sites >> site & 1;
+        memcpy(&sum->real, &bits, sizeof(bits));
+        if (sum->has_real && (sum->stamp == GF_STAMP_NEVER || !isfinite(sum->real))) {
             *sum = (struct gf_site_sum){0};
             gf_loader_fail(loader);
         }

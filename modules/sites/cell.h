@@ -2,8 +2,9 @@
  *
  *   a stamp    | Unix time in ms: 44 bits | count: 19 bits | site: 1 bit |
  *
- * A cell is a string, a field, a member, or a value that goes whole. Its *id* is one byte for its
- * kind, and then the name of the field or member. Its value is its base plus both sites' sums.
+ * A cell is a string, a field, a member, a value that goes whole, or a mark on a string or on such
+ * a value (marks.h). Its *id* is one byte for its kind, and then the name of the field, member or
+ * mark. Its value is its base plus both sites' sums.
  */
 #pragma once
 
@@ -12,8 +13,9 @@
 #include "modules/shapes/packed.h"
 
 #define GF_STAMP_TIME_SHIFT 20
-#define GF_STAMP_NEVER 0u /* of what is absent and has no stamp */
-#define GF_STAMP_OLD 1u   /* of what is present and has no stamp */
+#define GF_STAMP_NEVER 0u     /* of what is absent and has no stamp */
+#define GF_STAMP_OLD 1u       /* of what is present and has no stamp */
+#define GF_SITE_TEXT_MAX 256u /* bytes of a cell's value that is not stored in one piece */
 
 /* Hints and messages hold these numbers. */
 enum gf_site_kind {
@@ -23,6 +25,12 @@ enum gf_site_kind {
     GF_SITE_HASH,
     GF_SITE_SET,
     GF_SITE_ZSET,
+    /* Marks. */
+    GF_SITE_BIT,     /* of a string */
+    GF_SITE_RANK,    /* of a HyperLogLog's register */
+    GF_SITE_ELEMENT, /* of a list */
+    GF_SITE_ITEM,    /* of a Bloom filter */
+    GF_SITE_LAYER,   /* the number of items in one layer of such a filter */
 };
 
 /* The increments of one site. All zero: there are none. */
@@ -30,6 +38,8 @@ struct gf_site_sum {
     uint64_t stamp; /* of the last increment */
     uint64_t born;  /* stamp of the first */
     int64_t total;
+    double real;   /* the total of those that were floats ... */
+    bool has_real; /* ... if there were any */
 };
 
 struct gf_site_cell {
@@ -38,9 +48,15 @@ struct gf_site_cell {
     struct gf_site_sum sums[2];
     bool has_base;
     struct gf_bytes base; /* a view of the value, of a message, or of `text` */
-    char text[GF_PACKED_TEXT_MAX];
-    bool has_record;     /* the hint has a field for it ... */
-    bool is_unconfirmed; /* ... in GF_SITE_UNCONFIRMED */
+    /* With sums of floats: the text that some site has for just this base and these sums; or NULL.
+     * Adding them up again would round differently. */
+    struct gf_bytes value;
+    struct gf_bytes order; /* of a list in a message: the payload of its positions, or nothing */
+    uint64_t echo;         /* a stamp of this site: no earlier message has had this state; or 0 */
+    bool has_record;       /* the hint has a field for it ... */
+    bool is_unconfirmed;   /* ... in GF_SITE_UNCONFIRMED */
+    char text[GF_SITE_TEXT_MAX];
+    char base_text[GF_DOUBLE_TEXT_MAX];
 };
 
 static inline uint64_t gf_stamp_at(uint64_t time_ms)
@@ -72,7 +88,12 @@ static inline bool gf_site_sum_fits(int64_t total)
 
 static inline bool gf_site_kind_is_collection(enum gf_site_kind kind)
 {
-    return kind >= GF_SITE_HASH;
+    return kind >= GF_SITE_HASH && kind <= GF_SITE_ZSET;
+}
+
+static inline bool gf_site_kind_is_mark(enum gf_site_kind kind)
+{
+    return kind >= GF_SITE_BIT;
 }
 
 static inline enum gf_site_kind gf_site_id_kind(struct gf_bytes id)
@@ -100,6 +121,11 @@ static inline int64_t gf_site_cell_total(const struct gf_site_cell *cell)
     return cell->sums[0].total + cell->sums[1].total;
 }
 
+static inline bool gf_site_cell_is_real(const struct gf_site_cell *cell)
+{
+    return cell->sums[0].has_real || cell->sums[1].has_real;
+}
+
 /* gf_site_cell_newest - the highest of its stamps. */
 uint64_t gf_site_cell_newest(const struct gf_site_cell *cell);
 
@@ -113,25 +139,49 @@ bool gf_site_cell_erase(struct gf_site_cell *cell, uint64_t floor);
 /* gf_site_cell_join - takes from `other` what is later there. Returns true if there was any. */
 bool gf_site_cell_join(struct gf_site_cell *cell, const struct gf_site_cell *other);
 
-/* gf_site_text_add - `value` plus `amount`, modulo 2^64 so that it can be undone. A value that is
- * no integer stays as it is. `text` has GF_I64_TEXT_MAX bytes. */
-struct gf_bytes gf_site_text_add(struct gf_bytes value, int64_t amount, char *text);
+/* gf_site_cell_has_sums_of - both have seen the same increments. */
+bool gf_site_cell_has_sums_of(const struct gf_site_cell *cell, const struct gf_site_cell *other);
+
+/* gf_site_cell_take_value - the cell has its sums, and gets the base that gives this value. */
+void gf_site_cell_take_value(struct gf_site_cell *cell, struct gf_bytes value);
+
+/* gf_site_cell_value - its base plus its sums. A base that is no number stays as it is. `text` has
+ * GF_DOUBLE_TEXT_MAX bytes. */
+struct gf_bytes gf_site_cell_value(const struct gf_site_cell *cell, char *text);
+
+/* gf_site_cell_overflows - that is an integer beyond 64 bits. */
+bool gf_site_cell_overflows(const struct gf_site_cell *cell);
+
+/* gf_site_bases_agree - they are equal, but for what rounding does to sums of floats. */
+bool gf_site_bases_agree(const struct gf_site_cell *a, const struct gf_site_cell *b);
 
 /* ---- bytes, in the form that gf_loader reads ---- */
 
 void gf_site_put_u64(struct gf_buf *out, uint64_t value);
 void gf_site_put_bytes(struct gf_buf *out, struct gf_bytes bytes);
 void gf_site_put_id(struct gf_buf *out, enum gf_site_kind kind, struct gf_bytes name);
-/* gf_site_put_stamps - the stamp and the sums. */
+/* gf_site_put_stamps - the stamp and the sums. gf_site_put_reals - the floats of those sums. */
 void gf_site_put_stamps(struct gf_buf *out, const struct gf_site_cell *cell);
+void gf_site_put_reals(struct gf_buf *out, const struct gf_site_cell *cell);
 
-/* These two fail the loader on what cannot be. */
+/* These fail the loader on what cannot be. */
 struct gf_bytes gf_site_load_id(struct gf_loader *loader);
 void gf_site_load_stamps(struct gf_loader *loader, struct gf_site_cell *cell);
+void gf_site_load_reals(struct gf_loader *loader, struct gf_site_cell *cell);
 
 static inline struct gf_bytes gf_site_bytes(const struct gf_buf *buf)
 {
     return (struct gf_bytes){.data = buf->data, .size = buf->size};
+}
+
+/* gf_site_load_up_to - a higher number fails the loader, and gives 0. */
+static inline uint64_t gf_site_load_up_to(struct gf_loader *loader, uint64_t max)
+{
+    uint64_t value = gf_load_u64(loader);
+
+    if (value > max)
+        gf_loader_fail(loader);
+    return value > max ? 0 : value;
 }
 
 static inline struct gf_loader gf_site_loader(struct gf_bytes bytes)

@@ -7,8 +7,6 @@
 #include "modules/sets/sets.h"
 #include "modules/zsets/zsets.h"
 
-#define TAKEN_MAX 4096 /* members that are listed; a command that takes more replaces the value */
-
 struct listing;
 
 struct verb {
@@ -77,9 +75,8 @@ static void list_string(struct listing *listing)
 static void list_increx(struct listing *listing)
 {
     if (gf_site_word_find(listing->write, 2, "BYFLOAT") < listing->write->count)
-        listing->verb.effect = GF_SITE_EDITS;
-    else
-        list_string(listing);
+        listing->verb.effect = GF_SITE_ADDS_REAL;
+    list_string(listing);
 }
 
 static void list_fields(struct listing *listing)
@@ -93,6 +90,7 @@ static void list_fields(struct listing *listing)
 static void list_scored(struct listing *listing)
 {
     uint32_t at = 2;
+    bool adds = false;
 
     for (;; at++) {
         struct gf_bytes word = gf_site_word(listing->write, at);
@@ -100,9 +98,13 @@ static void list_scored(struct listing *listing)
         if (gf_bytes_is(word, "NX") || gf_bytes_is(word, "XX") || gf_bytes_is(word, "GT") ||
             gf_bytes_is(word, "LT"))
             listing->verb.effect = GF_SITE_MAY_WRITE;
-        else if (!gf_bytes_is(word, "CH") && !gf_bytes_is(word, "INCR"))
+        else if (gf_bytes_is(word, "INCR"))
+            adds = true;
+        else if (!gf_bytes_is(word, "CH"))
             break;
     }
+    if (adds)
+        listing->verb.effect = GF_SITE_ADDS_REAL;
     words_list(listing, GF_SITE_ZSET, at + listing->verb.step - 1, INT64_MAX);
 }
 
@@ -140,7 +142,7 @@ static void ranks_list(struct listing *listing, int64_t first, int64_t last)
         last += count;
     if (last >= count)
         last = count - 1;
-    if (gf_site_kind_of(object) != GF_SITE_ZSET || first > last || last - first >= TAKEN_MAX)
+    if (gf_site_kind_of(object) != GF_SITE_ZSET || first > last)
         return;
     zset = gf_zset_of(object);
     gf_zset_walk_init(&walk, &zset, (uint64_t)first, (uint64_t)(last - first + 1), false);
@@ -192,12 +194,9 @@ static size_t reply_next_number(const char **at)
 static void list_range(struct listing *listing)
 {
     const struct gf_site_write *write = listing->write;
-    char text[GF_I64_TEXT_MAX];
-    struct gf_bytes limit = gf_bytes_of_u64(text, TAKEN_MAX);
     struct gf_bytes by = gf_bytes_of(write->row->name + strlen("ZREMRANGE"));
-    struct gf_bytes reply =
-        GF_SITE_RUN(listing->key, GF_SITE_DATA, "ZRANGE", gf_site_word(write, 2),
-                    gf_site_word(write, 3), by, GF_BYTES("LIMIT"), GF_BYTES("0"), limit);
+    struct gf_bytes reply = GF_SITE_RUN(listing->key, GF_SITE_DATA, "ZRANGE",
+                                        gf_site_word(write, 2), gf_site_word(write, 3), by);
     const char *at = reply.data;
 
     if (reply.size == 0 || *at != '*')
@@ -231,14 +230,14 @@ static const struct verb verbs[] = {
     {.name = "HDEL", .effect = GF_SITE_WRITES, NAMES(HASH, 2, 1)},
     {.name = "HGETDEL", .effect = GF_SITE_WRITES, .list = list_fields, .step = 1},
     {.name = "HINCRBY", .effect = GF_SITE_INCREMENTS, NAMES(HASH, 2, 2)},
-    {.name = "HINCRBYFLOAT", .effect = GF_SITE_WRITES, NAMES(HASH, 2, 2)},
+    {.name = "HINCRBYFLOAT", .effect = GF_SITE_ADDS_REAL, NAMES(HASH, 2, 2)},
     {.name = "HMSET", .effect = GF_SITE_WRITES, NAMES(HASH, 2, 2)},
     {.name = "HSET", .effect = GF_SITE_WRITES, NAMES(HASH, 2, 2)},
     {.name = "HSETEX", .effect = GF_SITE_WRITES, .list = list_fields, .step = 2},
     {.name = "HSETNX", .effect = GF_SITE_WRITES, NAMES(HASH, 2, 2)},
     {.name = "INCR", .effect = GF_SITE_INCREMENTS, .list = list_string},
     {.name = "INCRBY", .effect = GF_SITE_INCREMENTS, .list = list_string},
-    {.name = "INCRBYFLOAT", .effect = GF_SITE_EDITS},
+    {.name = "INCRBYFLOAT", .effect = GF_SITE_ADDS_REAL, .list = list_string},
     {.name = "INCREX", .effect = GF_SITE_INCREMENTS, .list = list_increx},
     {.name = "PERSIST", .effect = GF_SITE_EXPIRES},
     {.name = "PEXPIRE", .effect = GF_SITE_EXPIRES},
@@ -254,7 +253,7 @@ static const struct verb verbs[] = {
     {.name = "SPOP", .effect = GF_SITE_TAKES, .list = list_spop},
     {.name = "SREM", .effect = GF_SITE_WRITES, NAMES(SET, 2, 1)},
     {.name = "ZADD", .effect = GF_SITE_WRITES, .list = list_scored, .step = 2},
-    {.name = "ZINCRBY", .effect = GF_SITE_WRITES, NAMES(ZSET, 3, 1)},
+    {.name = "ZINCRBY", .effect = GF_SITE_ADDS_REAL, NAMES(ZSET, 3, 1)},
     {.name = "ZMPOP", .effect = GF_SITE_TAKES, .list = list_zmpop},
     {.name = "ZPOPMAX", .effect = GF_SITE_TAKES, .list = list_zpop},
     {.name = "ZPOPMIN", .effect = GF_SITE_TAKES, .list = list_zpop},

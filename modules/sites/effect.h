@@ -11,8 +11,9 @@ enum gf_site_effect {
     GF_SITE_REPLACES,   /* or deletes the value; also every command that is not known */
     GF_SITE_READS,      /* changes only a cache inside the value */
     GF_SITE_EXPIRES,    /* writes only the deadline */
-    GF_SITE_EDITS,      /* writes the one cell of a string or whole value */
+    GF_SITE_EDITS,      /* changes a string or whole value, perhaps by marks */
     GF_SITE_INCREMENTS, /* adds an integer to one cell */
+    GF_SITE_ADDS_REAL,  /* adds a float to one cell */
     GF_SITE_WRITES,     /* writes each listed cell, even if it stays the same */
     GF_SITE_MAY_WRITE,  /* writes those listed cells that it changes */
     GF_SITE_TAKES,      /* removes members, which should be among the listed ones */

@@ -2,11 +2,13 @@
 #include "modules/sites/hint.h"
 
 #include "core/alloc.h"
+#include "modules/sites/order.h"
 #include "modules/sites/sites.h"
 
 #define HEAD_NAME GF_BYTES("")
-#define HEAD_VERSION 1u
+#define HEAD_VERSION 2u
 #define HEAD_NUMBERS (sizeof(struct gf_site_head) / sizeof(uint64_t))
+#define FIRST_HEAD_NUMBERS 17u /* those of version 1 */
 #define FEW_WORDS 16u
 
 /* Every forgotten stamp is older than this, and every new stamp of the other site is younger. */
@@ -14,7 +16,7 @@
 
 _Static_assert(GF_SITE_AHEAD_MS < FORGOTTEN_AGE_MS, "clocks differ by less than that age");
 _Static_assert(2 * GF_SITE_TICKET_MS <= GF_SITE_KEEP_MS, "a stamp outlasts receipt and message");
-_Static_assert(HEAD_NUMBERS == 17, "another head needs another HEAD_VERSION");
+_Static_assert(HEAD_NUMBERS == 22, "another head needs another HEAD_VERSION");
 
 /* ---- reading ---- */
 
@@ -29,22 +31,22 @@ static void head_parse(const struct gf_dict_entry *entry, struct gf_site_head *r
 {
     char text[GF_PACKED_TEXT_MAX];
     struct gf_loader loader = gf_site_loader(gf_packed_text(&entry->value, text));
-    uint64_t numbers[HEAD_NUMBERS];
+    uint64_t numbers[HEAD_NUMBERS] = {0};
 
-    (void)gf_load_u64(&loader); /* there is only one version */
-    for (size_t i = 0; i < HEAD_NUMBERS; i++)
+    (void)gf_load_u64(&loader); /* a version only adds numbers at the end */
+    for (size_t i = 0; i < HEAD_NUMBERS && gf_loader_left(&loader) > 0; i++)
         numbers[i] = gf_load_u64(&loader);
     memcpy(ret_head, numbers, sizeof(numbers));
 }
 
-uint64_t gf_site_unconfirmed_since_ms(const struct gf_object *hint)
+struct gf_site_since gf_site_unconfirmed_since(const struct gf_object *hint)
 {
     struct gf_site_head head = {0};
     struct gf_dict_entry entry;
 
     if (gf_site_field(hint, HEAD_NAME, &entry))
         head_parse(&entry, &head);
-    return head.since_ms;
+    return (struct gf_site_since){.time_ms = head.since_ms, .sequence = head.since_sequence};
 }
 
 void gf_site_hint_open(struct gf_site_hint *hint, struct gf_site_key *key)
@@ -55,16 +57,25 @@ void gf_site_hint_open(struct gf_site_hint *hint, struct gf_site_key *key)
 
     GF_ASSERT(key->site <= 1);
     *hint = (struct gf_site_hint){.key = key, .head.top = GF_STAMP_OLD};
-    if (field_find(key, GF_SITE_UNCONFIRMED, HEAD_NAME, &entry) ||
-        field_find(key, GF_SITE_STAMPS, HEAD_NAME, &entry))
+    hint->is_new = !field_find(key, GF_SITE_UNCONFIRMED, HEAD_NAME, &entry) &&
+                   !field_find(key, GF_SITE_STAMPS, HEAD_NAME, &entry);
+    if (!hint->is_new)
         head_parse(&entry, head);
     else if (key->now_ms > FORGOTTEN_AGE_MS)
         head->top = gf_stamp_at(key->now_ms - FORGOTTEN_AGE_MS);
+    hint->known_deadline_ms = head->deadline_ms;
     object = gf_site_find_key(key, GF_SITE_DATA);
     if (object) {
         head->deadline_ms = gf_object_expire_ms(object);
         head->deadline_stamp = gf_stamp_max(head->deadline_stamp, GF_STAMP_OLD);
     }
+}
+
+uint64_t gf_site_hint_version(const struct gf_site_hint *hint)
+{
+    if (hint->key->version == 1 && gf_site_find(hint->key, GF_SITE_ORDER))
+        return GF_SITE_VERSION;
+    return gf_stamp_max(hint->key->version, hint->head.version);
 }
 
 void gf_site_hint_find(struct gf_site_hint *hint, struct gf_bytes id, bool is_present,
@@ -80,6 +91,10 @@ void gf_site_hint_find(struct gf_site_hint *hint, struct gf_bytes id, bool is_pr
         struct gf_loader loader = gf_site_loader(gf_packed_text(&entry.value, cell->text));
 
         gf_site_load_stamps(&loader, cell);
+        if (gf_loader_left(&loader) > 0) {
+            gf_site_load_reals(&loader, cell);
+            cell->echo = gf_load_u64(&loader);
+        }
     }
     if (gf_site_cell_erase(cell, hint->head.floor) && is_present)
         cell->stamp = hint->head.floor;
@@ -89,13 +104,13 @@ void gf_site_hint_find(struct gf_site_hint *hint, struct gf_bytes id, bool is_pr
 void gf_site_hint_load(struct gf_site_hint *hint, const struct gf_object *object,
                        struct gf_bytes id, struct gf_site_cell *ret_cell)
 {
-    char text[GF_PACKED_TEXT_MAX];
+    char text[GF_SITE_TEXT_MAX];
     struct gf_bytes value;
 
-    gf_site_hint_find(hint, id, gf_site_get(object, id, text, &value), ret_cell);
+    gf_site_hint_find(hint, id, gf_site_get(hint->key, object, id, text, &value), ret_cell);
     if (value.size <= sizeof(text))
         value.data = memcpy(ret_cell->text, value.data, value.size);
-    ret_cell->base = gf_site_text_add(value, -gf_site_cell_total(ret_cell), ret_cell->text);
+    gf_site_cell_take_value(ret_cell, value);
 }
 
 bool gf_site_hint_has_records(struct gf_site_hint *hint, enum gf_site_db db)
@@ -104,6 +119,19 @@ bool gf_site_hint_has_records(struct gf_site_hint *hint, enum gf_site_db db)
     struct gf_dict_entry entry;
 
     return hash && (gf_site_count(hash) > 1 || !gf_site_field(hash, HEAD_NAME, &entry));
+}
+
+bool gf_site_hint_takes_marks(struct gf_site_hint *hint, enum gf_site_kind kind)
+{
+    const char id = GF_SITE_STRING;
+    struct gf_site_cell string;
+
+    if (kind != GF_SITE_BIT && kind != GF_SITE_RANK)
+        return true;
+    if (gf_site_hint_marks_string(hint))
+        return hint->head.marks == kind;
+    gf_site_hint_find(hint, (struct gf_bytes){&id, 1}, false, &string);
+    return gf_site_cell_newest(&string) <= gf_stamp_max(hint->head.floor, GF_STAMP_OLD);
 }
 
 /* ---- writing ---- */
@@ -134,13 +162,15 @@ static void batch_end_word(struct gf_site_batch *batch, size_t offset)
 static void batch_add_head(struct gf_site_batch *batch, const struct gf_site_head *head)
 {
     uint64_t numbers[HEAD_NUMBERS];
-    size_t offset;
+    size_t offset, count = HEAD_NUMBERS;
 
     memcpy(numbers, head, sizeof(numbers));
     batch_add(batch, HEAD_NAME);
     offset = batch_begin_word(batch);
     gf_site_put_u64(&batch->words, HEAD_VERSION);
-    for (size_t i = 0; i < HEAD_NUMBERS; i++)
+    while (count > FIRST_HEAD_NUMBERS && numbers[count - 1] == 0)
+        count--;
+    for (size_t i = 0; i < count; i++)
         gf_site_put_u64(&batch->words, numbers[i]);
     batch_end_word(batch, offset);
 }
@@ -201,7 +231,16 @@ void gf_site_hint_store(struct gf_site_hint *hint, const struct gf_site_cell *ce
     batch_add(batch, cell->id);
     offset = batch_begin_word(batch);
     gf_site_put_stamps(&batch->words, cell);
+    if (gf_site_cell_is_real(cell) || (is_unconfirmed && cell->echo != 0)) {
+        gf_site_put_reals(&batch->words, cell);
+        gf_site_put_u64(&batch->words, is_unconfirmed ? cell->echo : 0);
+    }
     batch_end_word(batch, offset);
+}
+
+void gf_site_hint_stamp_cell(struct gf_site_hint *hint, struct gf_bytes id, uint64_t stamp)
+{
+    gf_site_hint_store(hint, &(struct gf_site_cell){.id = id, .stamp = stamp}, true);
 }
 
 /* As after a first copy. A head for each copied key could take more memory than the data. */
@@ -209,7 +248,7 @@ static bool hint_has_no_stamps(struct gf_site_hint *hint)
 {
     const struct gf_site_head *head = &hint->head;
 
-    return head->floor == GF_STAMP_NEVER && head->erasing == GF_STAMP_NEVER && head->exists &&
+    return head->floor == GF_STAMP_NEVER && head->draft_floor == GF_STAMP_NEVER && head->exists &&
            head->deadline_stamp == GF_STAMP_OLD &&
            hint->lasting.count + hint->expiring.count == 0 &&
            !gf_site_find(hint->key, GF_SITE_STAMPS);
@@ -227,15 +266,20 @@ bool gf_site_hint_close(struct gf_site_hint *hint)
     batch_run(hint, &hint->confirmed, GF_SITE_UNCONFIRMED, "HDEL");
     has_work = head->phase != GF_SITE_SEND_RECORDS || head->sends_deadline ||
                hint->unconfirmed.count > 0 || gf_site_hint_has_records(hint, GF_SITE_UNCONFIRMED);
-    if (has_work && head->since_ms == 0)
+    if (has_work && head->since_ms == 0) {
         head->since_ms = hint->key->now_ms;
+        head->since_sequence = hint->key->sequence;
+    }
     if (!has_work && head->since_ms != 0) {
-        head->since_ms = 0;
+        head->since_ms = head->since_sequence = 0;
         gf_site_hint_restart(hint, GF_SITE_SEND_RECORDS);
         gf_site_run_plain(hint->key, GF_SITE_UNCONFIRMED, "DEL");
     }
-    if (has_work || !hint_has_no_stamps(hint))
-        batch_add_head(has_work ? &hint->unconfirmed : &hint->expiring, head);
+    if (has_work)
+        batch_add_head(&hint->unconfirmed, head);
+    else if (!hint_has_no_stamps(hint))
+        batch_add_head(head->draft_floor != GF_STAMP_NEVER ? &hint->lasting : &hint->expiring,
+                       head);
     gf_site_hint_flush(hint);
     return has_work;
 }
@@ -247,6 +291,8 @@ void gf_site_hint_clear(struct gf_site_hint *hint)
         gf_site_run_plain(hint->key, GF_SITE_UNCONFIRMED, "DEL");
     if (gf_site_hint_has_records(hint, GF_SITE_STAMPS))
         gf_site_run_plain(hint->key, GF_SITE_STAMPS, "DEL");
+    gf_site_order_clear(hint->key);
+    hint->head.marks = GF_SITE_NONE;
 }
 
 /* ---- the head ---- */
@@ -264,7 +310,7 @@ void gf_site_hint_restart(struct gf_site_hint *hint, enum gf_site_phase phase)
 {
     hint->head.phase = phase;
     hint->head.cursor = 0;
-    hint->head.round_ms = 0;
+    hint->head.round_ms = hint->head.round_sequence = 0;
     hint->head.step++;
 }
 
@@ -277,8 +323,9 @@ void gf_site_hint_set_floor(struct gf_site_hint *hint, uint64_t floor)
     head->floor = floor;
     head->top = gf_stamp_max(head->top, floor);
     head->cause = (struct gf_site_cause){.deleted_stamp = head->cause.deleted_stamp};
-    head->erasing = GF_STAMP_NEVER;
-    head->erase_cursor = 0;
+    if (head->draft_floor != GF_STAMP_NEVER && gf_site_find(hint->key, GF_SITE_DRAFT))
+        gf_site_run_plain(hint->key, GF_SITE_DRAFT, "DEL");
+    head->draft_floor = GF_STAMP_NEVER;
     gf_site_hint_restart(hint, is_own ? GF_SITE_SEND_FLOOR : GF_SITE_SEND_RECORDS);
 }
 

@@ -3,20 +3,24 @@
  * Both hashes have the same fields, and one in GF_SITE_UNCONFIRMED hides its namesake:
  *
  *   the empty name   the *head*: a version, then the numbers of struct gf_site_head, as LEB128
- *   a cell's id      its *record*: the stamp and the sums (gf_site_put_stamps)
+ *   a cell's id      its *record*: gf_site_put_stamps; then perhaps gf_site_put_reals, and its echo
  *
- * In GF_SITE_STAMPS a field expires GF_SITE_KEEP_MS after it was written, unless it has sums.
+ * In GF_SITE_STAMPS a field expires GF_SITE_KEEP_MS after it was written, unless it has sums or is
+ * the head of a key with a draft.
  * Changes of records are gathered into few commands, and cannot be read before they are flushed.
  */
 #pragma once
 
 #include "modules/sites/value.h"
 
+#define GF_SITE_PART_CELLS 256u /* of a message, as a rule */
+
 /* What the next message holds. A *round* goes through these, and starts again at the records. */
 enum gf_site_phase {
     GF_SITE_SEND_RECORDS, /* unconfirmed cells */
     GF_SITE_SEND_VALUE,   /* all cells of the value; then the records */
     GF_SITE_SEND_FLOOR,   /* the floor, and the first part of the value */
+    GF_SITE_SEND_END,     /* the other site has all parts, and is to swap them in; the records */
 };
 
 /* Why a floor was set. Only an unconfirmed floor has this. */
@@ -28,7 +32,7 @@ struct gf_site_cause {
 
 /* Stored in this order. */
 struct gf_site_head {
-    uint64_t since_ms; /* gf_site_unconfirmed_since_ms; 0 while nothing is to be sent */
+    uint64_t since_ms; /* gf_site_unconfirmed_since; 0 while nothing is to be sent */
     uint64_t top;      /* no stamp of the key is higher, not even a forgotten one */
     uint64_t floor;
     uint64_t kind;   /* enum gf_site_kind of the last value */
@@ -45,8 +49,15 @@ struct gf_site_head {
     uint64_t round_ms; /* when this round's first part was read; 0 until that is confirmed */
     struct gf_site_cause cause;
 
-    uint64_t erasing;      /* the other site's floor, while older cells are being erased; or 0 */
-    uint64_t erase_cursor; /* in the value */
+    uint64_t draft_floor; /* of the value whose parts are arriving; GF_STAMP_OLD in a first copy */
+    uint64_t has_burst; /* not 0: one write has changed many cells, which are to arrive together */
+
+    /* Version 1 ends here, and passes over the rest. */
+    uint64_t version;        /* of the highest message that was merged */
+    uint64_t marks;          /* enum gf_site_kind of the marks that have records; or GF_SITE_NONE */
+    uint64_t since_sequence; /* as since_ms and round_ms, of gf_site_key.sequence */
+    uint64_t round_sequence;
+    uint64_t renewed_step; /* the other site has dropped what was sent before this step */
 };
 
 /* The words of one command, each with its size in front. */
@@ -58,6 +69,8 @@ struct gf_site_batch {
 struct gf_site_hint {
     struct gf_site_key *key;
     struct gf_site_head head;
+    uint64_t known_deadline_ms; /* that the head had, though a new value may have none */
+    bool is_new;                /* there was no head */
     struct gf_site_batch unconfirmed, confirmed; /* fields to set there, and to remove there */
     struct gf_site_batch lasting, expiring;      /* fields to set in GF_SITE_STAMPS */
 };
@@ -70,6 +83,10 @@ bool gf_site_hint_close(struct gf_site_hint *hint);
 
 /* gf_site_hint_flush - writes the records. */
 void gf_site_hint_flush(struct gf_site_hint *hint);
+
+/* gf_site_hint_version - in which the key's messages are written. The other site may have
+ * risen before this one. */
+uint64_t gf_site_hint_version(const struct gf_site_hint *hint);
 
 /* gf_site_hint_stamp - a new stamp at this time or later, above all that the key has had. */
 uint64_t gf_site_hint_stamp(struct gf_site_hint *hint, uint64_t time_ms);
@@ -89,17 +106,30 @@ void gf_site_hint_load(struct gf_site_hint *hint, const struct gf_object *object
 void gf_site_hint_store(struct gf_site_hint *hint, const struct gf_site_cell *cell,
                         bool is_unconfirmed);
 
+/* gf_site_hint_stamp_cell - this site has written or removed the cell, and so erased its sums. */
+void gf_site_hint_stamp_cell(struct gf_site_hint *hint, struct gf_bytes id, uint64_t stamp);
+
+/* gf_site_hint_takes_marks - marks of this kind commute with all that has a record. Bits, ranks and
+ * increments of one string do not. */
+bool gf_site_hint_takes_marks(struct gf_site_hint *hint, enum gf_site_kind kind);
+
+/* gf_site_hint_marks_string - it has bits or ranks. */
+static inline bool gf_site_hint_marks_string(const struct gf_site_hint *hint)
+{
+    return hint->head.marks == GF_SITE_BIT || hint->head.marks == GF_SITE_RANK;
+}
+
 /* gf_site_hint_has_records - in this hidden database; expired ones may count. */
 bool gf_site_hint_has_records(struct gf_site_hint *hint, enum gf_site_db db);
 
-/* gf_site_hint_clear - removes all records. */
+/* gf_site_hint_clear - removes all records, and a list's positions. */
 void gf_site_hint_clear(struct gf_site_hint *hint);
 
 /* gf_site_hint_restart - begins a new round. */
 void gf_site_hint_restart(struct gf_site_hint *hint, enum gf_site_phase phase);
 
 /* gf_site_hint_set_floor - all that the value holds now counts as written at `floor` or later. A
- * floor of this site is then sent with the whole value. */
+ * floor of this site is then sent with the whole value. A draft goes. */
 void gf_site_hint_set_floor(struct gf_site_hint *hint, uint64_t floor);
 
 /* gf_site_hint_stamp_deadline - this site has written head.deadline_ms. */

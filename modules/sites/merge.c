@@ -1,249 +1,280 @@
 /* The receiver's side: a message's floor, then its deadline, then its cells. */
-#include "modules/sites/sites.h"
+#include "modules/sites/merge.h"
 
-#include "modules/sites/message.h"
+#include "modules/sites/deadline.h"
+#include "modules/sites/order.h"
 
-#define ERASE_CELLS 256u /* looked at in one step */
-
-struct merge {
-    struct gf_site_key *key;
-    struct gf_site_hint hint;
-    struct gf_site_message message;
-    /* The whole value is erased, but its DEL is put off: a SET over a SET is one event. */
-    bool is_erased;
-    uint64_t last_write; /* the latest stamp of what arrives, or is unconfirmed here */
-    struct gf_site_merged result;
+/* Two versions of a cell, and what they become. */
+struct meeting {
+    struct gf_site_cell old, cell;
+    const struct gf_site_cell *theirs;
+    bool is_survivor; /* `theirs` is of this site's erased value, and may be unconfirmed */
 };
 
-static const struct gf_object *value_find(struct merge *merge)
+/* ---- the value ---- */
+
+/* An increment tells feeds and events more than its result. */
+static bool value_increment(struct gf_site_merge *merge, const struct meeting *it)
 {
-    return merge->is_erased ? NULL : gf_site_find(merge->key, GF_SITE_DATA);
+    int64_t number;
+
+    if (it->cell.stamp != it->old.stamp || merge->is_erased || gf_site_cell_is_real(&it->cell))
+        return false;
+    if (it->cell.has_base && !gf_bytes_parse_i64(it->cell.base, &number))
+        return true;
+    return gf_site_increment(merge->key, it->cell.id,
+                             gf_site_cell_total(&it->cell) - gf_site_cell_total(&it->old));
 }
 
-static void erased_delete(struct merge *merge)
+static bool ground_set(struct gf_site_merge *merge, const struct gf_site_cell *cell,
+                       struct gf_bytes value, struct gf_bytes order)
 {
-    if (merge->is_erased)
-        gf_site_run_plain(merge->key, GF_SITE_DATA, "DEL");
+    if (!gf_site_set(merge->key, cell->id, value, merge->hint.head.deadline_ms))
+        return false;
+    if (order.size > 0)
+        gf_site_order_restore(merge->key, order);
     merge->is_erased = false;
+    merge->has_new_ground = true;
+    return true;
 }
 
 /* Changes the value from `old` to `cell`. Returns false if that failed. */
-static bool value_update(struct merge *merge, const struct gf_site_cell *old,
-                         const struct gf_site_cell *cell)
+static bool value_update(struct gf_site_merge *merge, const struct meeting *it)
 {
-    struct gf_bytes base = cell->has_base ? cell->base : GF_BYTES("0");
-    int64_t total = gf_site_cell_total(cell), number;
-    char text[GF_I64_TEXT_MAX];
+    const struct gf_site_cell *cell = &it->cell;
+    enum gf_site_kind kind = gf_site_id_kind(cell->id);
+    bool is_ground = kind <= GF_SITE_WHOLE;
+    char text[GF_DOUBLE_TEXT_MAX];
+    struct gf_bytes value;
 
+    if (is_ground && cell->stamp != it->old.stamp &&
+        (merge->hint.head.marks != GF_SITE_NONE || gf_site_find(merge->key, GF_SITE_ORDER)))
+        gf_site_replace_ground(merge);
     if (!gf_site_cell_is_live(cell)) {
-        if (gf_site_cell_is_live(old))
+        if (gf_site_cell_is_live(&it->old) && !merge->is_erased)
             gf_site_remove(merge->key, cell->id);
         return true;
     }
-    if (gf_site_kind_is_collection(gf_site_id_kind(cell->id)))
-        erased_delete(merge);
-    if (cell->stamp == old->stamp && !merge->is_erased &&
-        (!gf_bytes_parse_i64(base, &number) ||
-         gf_site_increment(merge->key, cell->id, total - gf_site_cell_total(old))))
+    if (!is_ground)
+        gf_site_replace_delete(merge);
+    if (value_increment(merge, it))
         return true;
-    if (!gf_site_set(merge->key, cell->id, gf_site_text_add(base, total, text),
-                     merge->hint.head.deadline_ms)) {
-        merge->result.refusal = "this site cannot store the value";
-        return false;
-    }
-    merge->is_erased = false;
-    return true;
+    value = gf_site_cell_value(cell, text);
+    /* A base that is no number takes no sums. A command must not get a view of its own value. */
+    if (gf_site_cell_is_live(&it->old) && !merge->is_erased && value.size > GF_SITE_TEXT_MAX &&
+        (value.data == it->old.base.data || value.data == it->old.value.data))
+        return true;
+    if (is_ground)
+        return ground_set(merge, cell, value, it->theirs->order);
+    return gf_site_set(merge->key, cell->id, value, 0);
 }
+
+/* ---- one cell ---- */
 
 static bool cells_agree(const struct gf_site_cell *a, const struct gf_site_cell *b)
 {
     return a->has_base == b->has_base && gf_site_cell_total(a) == gf_site_cell_total(b) &&
-           (!a->has_base || gf_bytes_equal(a->base, b->base));
+           a->sums[0].real + a->sums[1].real == b->sums[0].real + b->sums[1].real &&
+           (!a->has_base || gf_site_bases_agree(a, b));
+}
+
+/* `other` has the text of a float that `cell` can take as it is. */
+static bool has_text_for(const struct gf_site_cell *other, const struct gf_site_cell *cell)
+{
+    return other->value.data && gf_site_cell_has_sums_of(cell, other) &&
+           gf_site_bases_agree(cell, other);
+}
+
+static bool texts_differ(const struct gf_site_cell *cell, const struct gf_site_cell *theirs)
+{
+    char text[GF_DOUBLE_TEXT_MAX];
+
+    return gf_site_cell_is_real(cell) &&
+           !(theirs->value.data && gf_bytes_equal(gf_site_cell_value(cell, text), theirs->value));
+}
+
+/* The other site is to get this cell, though it may know all of its stamps. Sums of floats round
+ * differently in another order; and see replace.c. */
+static bool needs_echo(const struct gf_site_merge *merge, const struct meeting *it)
+{
+    const struct gf_site_hint *hint = &merge->hint;
+
+    return texts_differ(&it->cell, it->theirs) ||
+           (hint->head.phase != GF_SITE_SEND_RECORDS && gf_site_hint_version(hint) > 1);
+}
+
+static void cell_echo(struct gf_site_merge *merge, struct gf_site_cell *cell)
+{
+    cell->echo = gf_site_hint_stamp(&merge->hint, 0);
+    gf_site_hint_store(&merge->hint, cell, true);
 }
 
 /* Replaces `old` in the value and in the hint. */
-static void cell_update(struct merge *merge, const struct gf_site_cell *old,
-                        const struct gf_site_cell *cell)
+static void cell_update(struct gf_site_merge *merge, struct meeting *it)
 {
+    struct gf_site_cell *cell = &it->cell;
     uint8_t site = merge->key->site;
-    bool is_beaten = gf_site_cell_own(cell, site) < gf_site_cell_own(old, site);
+    bool is_beaten = gf_site_cell_own(cell, site) < gf_site_cell_own(&it->old, site);
+    bool is_unconfirmed =
+        (it->old.is_unconfirmed && (!is_beaten || cell->echo != 0)) || it->theirs->is_unconfirmed;
 
-    merge->result.lost_count += old->is_unconfirmed && is_beaten && !cells_agree(old, cell);
-    if (value_update(merge, old, cell))
-        gf_site_hint_store(&merge->hint, cell, old->is_unconfirmed && !is_beaten);
-}
-
-/* ---- the floor ---- */
-
-/* A client of this site has replaced the value, and the other site has not confirmed that. */
-static bool replacement_is_unconfirmed(const struct gf_site_head *head)
-{
-    return head->phase == GF_SITE_SEND_FLOOR && head->cause.expired_ms == 0;
-}
-
-/* The key has expired at the other site, which did not know of this site's later deadline. */
-static bool value_is_renewed(struct merge *merge)
-{
-    const struct gf_site_cause *cause = &merge->message.cause;
-    const struct gf_site_head *head = &merge->hint.head;
-
-    return cause->expired_ms != 0 && head->erasing == GF_STAMP_NEVER && value_find(merge) &&
-           (head->deadline_ms == 0 || head->deadline_ms > cause->expired_ms) &&
-           head->deadline_stamp >= cause->expired_stamp && head->floor >= cause->deleted_stamp;
-}
-
-/* Erases some cells below the message's floor. Returns true when none is left. */
-static bool erase_step(struct merge *merge)
-{
-    struct gf_site_head *head = &merge->hint.head;
-    struct gf_buf ids = {0};
-    struct gf_loader loader;
-    uint64_t cursor;
-
-    if (head->erasing != merge->message.floor)
-        head->erase_cursor = 0;
-    head->erasing = merge->message.floor;
-    cursor = gf_site_scan(value_find(merge), head->erase_cursor, ERASE_CELLS, &ids);
-    loader = gf_site_loader(gf_site_bytes(&ids));
-    while (gf_loader_left(&loader) > 0) {
-        struct gf_site_cell old, cell;
-
-        gf_site_hint_load(&merge->hint, value_find(merge), gf_load_bytes(&loader), &old);
-        cell = old;
-        if (gf_site_cell_erase(&cell, head->erasing))
-            cell_update(merge, &old, &cell);
+    merge->result.lost_count += it->old.is_unconfirmed && is_beaten && !cells_agree(&it->old, cell);
+    if (gf_site_cell_overflows(cell)) { /* as if the increments had come before the base */
+        *cell = (struct gf_site_cell){.id = cell->id,
+                                      .stamp = gf_site_hint_stamp(&merge->hint, 0),
+                                      .has_base = true,
+                                      .base = cell->base};
+        is_unconfirmed = true;
+        merge->result.lost_count++;
+    } else if (has_text_for(it->theirs, cell)) {
+        cell->value = it->theirs->value;
+    } else if (has_text_for(&it->old, cell)) {
+        cell->value = it->old.value;
     }
-    gf_buf_deinit(&ids);
-    gf_site_hint_flush(&merge->hint);
-    if (merge->result.refusal)
-        return false;
-    head->erase_cursor = cursor;
-    merge->result.is_unfinished = cursor != 0;
-    if (cursor != 0)
-        merge->result.refusal = "the old value is still being erased";
-    return cursor == 0;
+    if (!value_update(merge, it))
+        merge->result.refusal = GF_SITE_NO_ROOM;
+    else if (needs_echo(merge, it))
+        cell_echo(merge, cell);
+    else
+        gf_site_hint_store(&merge->hint, cell, is_unconfirmed);
 }
-
-static bool erase(struct merge *merge)
-{
-    struct gf_site_hint *hint = &merge->hint;
-    bool has_unconfirmed = gf_site_hint_has_records(hint, GF_SITE_UNCONFIRMED);
-
-    if (hint->head.top >= merge->message.floor &&
-        (has_unconfirmed || gf_site_hint_has_records(hint, GF_SITE_STAMPS)))
-        return erase_step(merge);
-    merge->result.lost_count += has_unconfirmed && merge->message.cause.expired_ms == 0;
-    merge->is_erased = gf_site_find_key(merge->key, GF_SITE_DATA) != NULL;
-    gf_site_hint_clear(hint);
-    return true;
-}
-
-static void floor_merge(struct merge *merge)
-{
-    struct gf_site_head *head = &merge->hint.head;
-    uint64_t floor = merge->message.floor;
-    bool is_conflict = replacement_is_unconfirmed(head) && merge->message.cause.expired_ms == 0;
-
-    if (floor > head->cause.deleted_stamp)
-        head->cause.deleted_stamp = GF_STAMP_NEVER;
-    if (floor <= head->floor || floor < head->erasing) {
-        merge->result.lost_count += is_conflict;
-    } else if (value_is_renewed(merge)) {
-        /* Just above the expiry, so that the other site's later writes stay. */
-        gf_site_hint_set_floor(&merge->hint, gf_stamp_after(floor, merge->key->site));
-    } else if (erase(merge)) {
-        merge->result.lost_count += is_conflict;
-        gf_site_hint_set_floor(&merge->hint, floor);
-    }
-}
-
-/* ---- cells ---- */
 
 /* Two types meet: this site writes its own value anew, above both. */
-static void clash_resolve(struct merge *merge)
+static void clash_resolve(struct gf_site_merge *merge)
 {
     uint64_t stamp = gf_site_hint_stamp(&merge->hint, merge->key->now_ms);
 
     gf_site_hint_set_floor(&merge->hint, stamp);
     gf_site_hint_stamp_deadline(&merge->hint, stamp);
+    merge->hint.head.marks = GF_SITE_NONE;
     merge->result.lost_count++;
 }
 
-/* Without stamps, the sites differ only in what the second took during its SITE.LINK. It yields. */
-static bool old_yields(const struct merge *merge, uint64_t stamp, uint64_t their_stamp)
+static bool cell_clashes(struct gf_site_merge *merge, const struct gf_site_cell *cell)
 {
-    return merge->key->site == 1 && stamp == GF_STAMP_OLD && their_stamp == GF_STAMP_OLD;
+    const struct gf_object *object = gf_site_merge_value(merge);
+    enum gf_site_kind kind = gf_site_id_kind(cell->id);
+
+    if (!object || !gf_site_cell_is_live(cell))
+        return false;
+    if (kind == GF_SITE_STRING && gf_site_hint_marks_string(&merge->hint) &&
+        gf_site_cell_newest(cell) > gf_stamp_max(merge->hint.head.floor, GF_STAMP_OLD))
+        return true;
+    return !gf_site_fits(object, cell->id) || !gf_site_hint_takes_marks(&merge->hint, kind);
 }
 
-static void cell_merge(struct merge *merge, struct gf_site_cell *theirs)
+/* Without stamps, the sites differ only in what the second took during its SITE.LINK. It yields. */
+static bool old_yields(const struct gf_site_merge *merge, const struct meeting *it)
+{
+    return merge->key->site == 1 && !it->is_survivor && it->old.stamp == GF_STAMP_OLD &&
+           it->theirs->stamp == GF_STAMP_OLD && !gf_site_bases_agree(&it->old, it->theirs);
+}
+
+/* `theirs` brings nothing new. For the same sums of floats, the first site's text holds. */
+static void cell_keep(struct gf_site_merge *merge, struct meeting *it, uint64_t written)
 {
     const struct gf_site_head *head = &merge->hint.head;
-    const struct gf_object *object = value_find(merge);
-    uint8_t sender = merge->key->site ^ 1;
-    uint64_t written = gf_site_cell_own(theirs, sender);
-    struct gf_site_cell old, cell;
+    const struct gf_site_cell *theirs = it->theirs;
+    bool is_concurrent =
+        written < head->floor
+            ? gf_site_replacement_is_unconfirmed(head) && merge->message.floor == GF_STAMP_NEVER
+            : it->old.is_unconfirmed && !cells_agree(&it->old, theirs);
 
-    if (gf_site_cell_is_live(theirs))
+    if (it->is_survivor)
+        return;
+    merge->result.lost_count +=
+        is_concurrent && written > gf_site_cell_own(&it->old, merge->key->site ^ 1);
+    if (!theirs->value.data || !gf_site_cell_has_sums_of(&it->cell, theirs) ||
+        !texts_differ(&it->cell, theirs))
+        return;
+    if (merge->key->site == 0) {
+        cell_echo(merge, &it->cell);
+    } else if (theirs->stamp == it->cell.stamp || gf_site_bases_agree(&it->cell, theirs)) {
+        it->cell.base = theirs->base;
+        cell_update(merge, it);
+    }
+}
+
+static void cell_merge(struct gf_site_merge *merge, struct gf_site_cell *theirs, bool is_survivor)
+{
+    struct gf_site_head *head = &merge->hint.head;
+    enum gf_site_kind kind = gf_site_id_kind(theirs->id);
+    uint64_t written = gf_site_cell_own(theirs, merge->key->site ^ 1);
+    struct meeting it = {.theirs = theirs, .is_survivor = is_survivor};
+
+    if (gf_site_cell_is_live(theirs) && !is_survivor)
         merge->last_write = gf_stamp_max(merge->last_write, written);
-    (void)gf_site_cell_erase(theirs, gf_stamp_max(head->floor, head->erasing));
-    gf_site_hint_load(&merge->hint, object, theirs->id, &old);
-    if (old_yields(merge, old.stamp, theirs->stamp) && !gf_bytes_equal(old.base, theirs->base))
-        old.stamp = GF_STAMP_NEVER;
-    cell = old;
-    if (!gf_site_cell_join(&cell, theirs)) {
-        bool is_concurrent = written < head->floor
-                                 ? replacement_is_unconfirmed(head) && merge->message.floor == 0
-                                 : old.is_unconfirmed && !cells_agree(&old, theirs);
-
-        merge->result.lost_count += is_concurrent && written > gf_site_cell_own(&old, sender);
-    } else if (object && gf_site_cell_is_live(&cell) &&
-               gf_site_kind_of(object) != gf_site_id_kind(cell.id)) {
+    /* The counts of a filter that has just come include their sums. */
+    if (kind == GF_SITE_LAYER && merge->has_new_ground && gf_site_cell_is_live(theirs) &&
+        !is_survivor)
+        (void)gf_site_set(merge->key, theirs->id, theirs->has_base ? theirs->base : GF_BYTES("0"),
+                          0);
+    (void)gf_site_cell_erase(theirs, gf_stamp_max(head->floor, head->draft_floor));
+    gf_site_hint_load(&merge->hint, gf_site_merge_value(merge), theirs->id, &it.old);
+    if (old_yields(merge, &it))
+        it.old.stamp = GF_STAMP_NEVER;
+    it.cell = it.old;
+    if (!gf_site_cell_join(&it.cell, theirs)) {
+        cell_keep(merge, &it, written);
+    } else if (cell_clashes(merge, &it.cell)) {
         clash_resolve(merge);
     } else {
-        cell_update(merge, &old, &cell);
+        cell_update(merge, &it);
+        if (gf_site_kind_is_mark(kind))
+            head->marks = kind == GF_SITE_LAYER ? GF_SITE_ITEM : kind;
+    }
+    if (kind <= GF_SITE_WHOLE)
+        gf_site_hint_flush(&merge->hint); /* marks look at its record */
+}
+
+/* ---- the message ---- */
+
+static void cells_merge(struct gf_site_merge *merge)
+{
+    struct gf_site_message *message = &merge->message;
+    struct gf_site_cell cell;
+
+    while (!merge->result.refusal && gf_site_message_next(&message->cells, message->version, &cell))
+        cell_merge(merge, &cell, false);
+}
+
+/* Also after a refusal: they are this site's. A surviving ground can set further ones aside. */
+static void survivors_merge(struct gf_site_merge *merge)
+{
+    while (merge->survivors.size > 0) {
+        struct gf_buf all = merge->survivors;
+        struct gf_loader rest = gf_site_loader(gf_site_bytes(&all));
+        struct gf_site_cell cell;
+
+        merge->survivors = (struct gf_buf){0};
+        gf_site_hint_flush(&merge->hint);
+        while (gf_loader_left(&rest) > 0) {
+            bool is_unconfirmed = gf_load_u64(&rest);
+
+            (void)gf_site_message_next(&rest, GF_SITE_VERSION, &cell); /* it was written here */
+            cell.is_unconfirmed = is_unconfirmed;
+            cell_merge(merge, &cell, true);
+        }
+        gf_buf_deinit(&all);
     }
 }
 
-/* ---- the deadline ---- */
-
-static void deadline_merge(struct merge *merge)
+/* The key has expired here, and the sender has a later deadline. So its value is still to come. */
+static bool renewal_is_early(const struct gf_site_merge *merge)
 {
     const struct gf_site_message *message = &merge->message;
-    struct gf_site_head *head = &merge->hint.head;
+    const struct gf_site_head *head = &merge->hint.head;
+    const struct gf_site_cause *cause = &head->cause;
 
-    /* The other site may forget this stamp before it hears of the expiry. */
-    if (message->deadline_stamp >= head->cause.expired_stamp)
-        head->cause.expired_stamp = GF_STAMP_NEVER;
-    if (message->deadline_stamp > head->deadline_stamp ||
-        old_yields(merge, head->deadline_stamp, message->deadline_stamp)) {
-        head->deadline_ms = message->deadline_ms;
-        head->deadline_stamp = message->deadline_stamp;
-        head->sends_deadline = false;
-    }
-}
-
-static void deadline_apply(struct merge *merge)
-{
-    const struct gf_object *object = gf_site_find_key(merge->key, GF_SITE_DATA);
-    uint64_t deadline_ms = merge->hint.head.deadline_ms;
-    char text[GF_I64_TEXT_MAX];
-    struct gf_bytes deadline = gf_bytes_of_u64(text, deadline_ms);
-
-    if (!object || gf_object_expire_ms(object) == deadline_ms)
-        return;
-    if (deadline_ms == 0) {
-        gf_site_run_plain(merge->key, GF_SITE_DATA, "PERSIST");
-    } else if (deadline_ms > merge->key->now_ms) {
-        (void)GF_SITE_RUN(merge->key, GF_SITE_DATA, "PEXPIREAT", deadline);
-    } else {
-        gf_site_run_plain(merge->key, GF_SITE_DATA, "DEL");
-        gf_site_hint_expire(&merge->hint);
-    }
+    return head->phase == GF_SITE_SEND_FLOOR && cause->expired_ms != 0 &&
+           message->cause.expired_ms == 0 && message->deadline_stamp != GF_STAMP_NEVER &&
+           (message->deadline_ms == 0 || message->deadline_ms > cause->expired_ms) &&
+           message->deadline_stamp >= cause->expired_stamp && message->top > cause->deleted_stamp;
 }
 
 /* A site that did not know of the deadline has written the key after it. If the deadline's own
  * stamp is after it too, a faster clock has raised the stamps, and they tell nothing. */
-static bool write_is_too_late(const struct merge *merge)
+static bool write_is_too_late(const struct gf_site_merge *merge)
 {
     const struct gf_site_head *head = &merge->hint.head;
     uint64_t end = gf_stamp_at(head->deadline_ms + 1);
@@ -254,26 +285,32 @@ static bool write_is_too_late(const struct merge *merge)
 
 struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes message)
 {
-    struct merge merge = {.key = key};
+    struct gf_site_merge merge = {.key = key};
     struct gf_site_head *head = &merge.hint.head;
-    struct gf_site_cell cell;
+    bool had_value = gf_site_find_key(key, GF_SITE_DATA) != NULL, is_drafted, is_early;
 
     merge.result.refusal = gf_site_message_parse(key, message, &merge.message);
     if (merge.result.refusal)
         return merge.result;
     gf_site_hint_open(&merge.hint, key);
+    if (merge.message.version > key->version)
+        head->version = merge.message.version;
     if (head->exists && head->since_ms != 0)
         merge.last_write = head->top;
-    if (merge.message.floor != GF_STAMP_NEVER)
-        floor_merge(&merge);
+    is_drafted = gf_site_replace(&merge);
+    is_early = renewal_is_early(&merge);
     head->top = gf_stamp_max(head->top, merge.message.top);
-    deadline_merge(&merge);
-    while (!merge.result.refusal && gf_site_message_next(&merge.message.cells, &cell))
-        cell_merge(&merge, &cell);
-    erased_delete(&merge);
-    deadline_apply(&merge);
+    gf_site_deadline_merge(&merge.hint, &merge.message, had_value);
+    if (!is_drafted)
+        cells_merge(&merge);
+    survivors_merge(&merge);
+    gf_site_replace_delete(&merge);
+    gf_site_deadline_apply(&merge.hint, &merge.message);
     if (merge.result.lost_count == 0 && write_is_too_late(&merge))
         merge.result.lost_count = 1;
     (void)gf_site_hint_close(&merge.hint);
+    merge.result.is_early = is_early && !merge.result.refusal;
+    if (merge.result.is_early)
+        merge.result.refusal = "the key has expired here, and the other site has yet to hear of it";
     return merge.result;
 }

@@ -17,6 +17,7 @@
 #define CHUNKS "two sites cannot merge a Bloom filter that is loaded in chunks: use RESTORE"
 #define LARGE "a value of this type goes to the other site whole, and must not exceed 1 MiB"
 #define SUM "the increments of one site must add up to at most 61 bits: set the counter anew"
+#define EDGE "increment or decrement would overflow, if the other site made the same"
 #define MANY "two sites cannot merge SPOP with a count on more than 1024 members: pop one at a time"
 #define CONDITION                                                                                  \
     "this condition could hold at both sites at once: link them with ALLOW-RACES to accept that"
@@ -30,7 +31,8 @@ struct rule {
     const char *name;
     const char *refusal;                              /* always */
     const char *race;                                 /* without ALLOW-RACES ... */
-    bool (*races)(const struct gf_site_write *write); /* ... if this is NULL or true */
+    bool (*races)(const struct gf_site_write *write); /* ... if this is true, or both are NULL */
+    bool (*also_races)(const struct gf_site_write *write); /* the same, for GF_SITE_REFUSES_ALL */
     const char *(*check)(struct gf_site_key *key, const struct gf_site_write *write);
 };
 
@@ -241,6 +243,50 @@ static bool msetex_has_condition(const struct gf_site_write *write)
            (write->count - first > OPTIONS_MAX || has_condition_from(write, first));
 }
 
+static bool always(const struct gf_site_write *write)
+{
+    (void)write;
+    return true;
+}
+
+static bool set_has_xx(const struct gf_site_write *write)
+{
+    return gf_site_word_find(write, 3, "XX") < write->count;
+}
+
+static bool json_set_has_xx(const struct gf_site_write *write)
+{
+    return gf_site_word_find(write, 4, "XX") < write->count;
+}
+
+static bool msetex_has_xx(const struct gf_site_write *write)
+{
+    return gf_site_word_find(write, 2 + 2 * (uint32_t)gf_site_word_number(write, 1, 0), "XX") <
+           write->count;
+}
+
+static bool hsetex_has_xx(const struct gf_site_write *write)
+{
+    return fields_have_option(write, "XX") || fields_have_option(write, "FXX");
+}
+
+/* ZADD and GEOADD: their options end at the first number. */
+static bool scored_has_condition(const struct gf_site_write *write)
+{
+    double score;
+
+    for (uint32_t i = 2; i < write->count && !gf_bytes_parse_double(write->words[i], &score); i++) {
+        if (gf_bytes_is(write->words[i], "NX") || gf_bytes_is(write->words[i], "XX"))
+            return true;
+    }
+    return false;
+}
+
+static bool copy_lacks_replace(const struct gf_site_write *write)
+{
+    return gf_site_word_find(write, 3, "REPLACE") == write->count;
+}
+
 /* ---- amounts ---- */
 
 /* As a replacement, each such pop would send the rest of a large set anew. */
@@ -252,7 +298,7 @@ static const char *check_spop(struct gf_site_key *key, const struct gf_site_writ
     return members > GF_SITE_POP_MEMBERS_MAX && count > 1 && count < members ? MANY : NULL;
 }
 
-static bool sum_would_fit(const struct gf_site_write *write, int64_t total)
+static bool total_add(const struct gf_site_write *write, int64_t *total)
 {
     const char *name = write->row->name;
     uint32_t at = strcmp(name, "HINCRBY") == 0 ? 3 : 2;
@@ -262,26 +308,32 @@ static bool sum_would_fit(const struct gf_site_write *write, int64_t total)
         at = gf_site_word_find(write, 2, "BYINT") + 1;
     amount = gf_site_word_number(write, at, 1);
     if (strstr(name, "DECR"))
-        return !__builtin_sub_overflow(total, amount, &total) && gf_site_sum_fits(total);
-    return !__builtin_add_overflow(total, amount, &total) && gf_site_sum_fits(total);
+        return !__builtin_sub_overflow(*total, amount, total) && gf_site_sum_fits(*total);
+    return !__builtin_add_overflow(*total, amount, total) && gf_site_sum_fits(*total);
 }
 
+/* Each site may use half of what is left of 64 bits beside the base. */
 static const char *check_sum(struct gf_site_key *key, const struct gf_site_write *write)
 {
+    const char *refusal = NULL;
     struct gf_buf ids = {0};
-    bool fits = true;
 
     if (gf_site_effect_of(key, write, &ids) == GF_SITE_INCREMENTS) {
         struct gf_loader loader = gf_site_loader(gf_site_bytes(&ids));
         struct gf_site_hint hint;
         struct gf_site_cell cell;
+        int64_t base;
 
         gf_site_hint_open(&hint, key);
-        gf_site_hint_find(&hint, gf_load_bytes(&loader), true, &cell);
-        fits = sum_would_fit(write, cell.sums[key->site].total);
+        gf_site_hint_load(&hint, gf_site_find(key, GF_SITE_DATA), gf_load_bytes(&loader), &cell);
+        if (!total_add(write, &cell.sums[key->site].total))
+            refusal = SUM;
+        else if (cell.has_base && gf_bytes_parse_i64(cell.base, &base) &&
+                 __builtin_add_overflow(base, 2 * cell.sums[key->site].total, &base))
+            refusal = EDGE;
     }
     gf_buf_deinit(&ids);
-    return fits ? NULL : SUM;
+    return refusal;
 }
 
 /* Sorted by name. Blocking writes need no row: they all count as pops. */
@@ -289,12 +341,14 @@ static const struct rule rules[] = {
     {.name = "BF.INSERT", .check = check_filter},
     {.name = "BF.LOADCHUNK", .refusal = CHUNKS},
     {.name = "BF.RESERVE", .check = check_filter},
+    {.name = "COPY", .race = CONDITION, .also_races = copy_lacks_replace},
     {.name = "DECR", .check = check_sum},
     {.name = "DECRBY", .check = check_sum},
     {.name = "DELEX", .race = CONDITION, .races = delex_has_condition},
     {.name = "DELIFEQ", .race = CONDITION},
     {.name = "FLUSHALL", .refusal = FLUSH},
     {.name = "FLUSHDB", .refusal = FLUSH},
+    {.name = "GEOADD", .race = CONDITION, .also_races = scored_has_condition},
     {.name = "GETDEL", .race = POP},
     {.name = "HEXPIRE", .refusal = FIELDS},
     {.name = "HEXPIREAT", .refusal = FIELDS},
@@ -303,49 +357,64 @@ static const struct rule rules[] = {
     {.name = "HINCRBY", .check = check_sum},
     {.name = "HPEXPIRE", .refusal = FIELDS},
     {.name = "HPEXPIREAT", .refusal = FIELDS},
-    {.name = "HSETEX", .race = CONDITION, .races = hsetex_has_condition, .check = check_fields},
+    {.name = "HSETEX",
+     .race = CONDITION,
+     .races = hsetex_has_condition,
+     .also_races = hsetex_has_xx,
+     .check = check_fields},
     {.name = "HSETNX", .race = CONDITION},
     {.name = "INCR", .check = check_sum},
     {.name = "INCRBY", .check = check_sum},
     {.name = "INCREX", .check = check_sum},
     {.name = "JSON.ARRPOP", .race = POP},
-    {.name = "JSON.SET", .race = CONDITION, .races = json_set_has_condition},
+    {.name = "JSON.SET",
+     .race = CONDITION,
+     .races = json_set_has_condition,
+     .also_races = json_set_has_xx},
     {.name = "LMOVE", .race = POP},
     {.name = "LMPOP", .race = POP},
     {.name = "LPOP", .race = POP},
-    {.name = "MSETEX", .race = CONDITION, .races = msetex_has_condition},
+    {.name = "MSETEX",
+     .race = CONDITION,
+     .races = msetex_has_condition,
+     .also_races = msetex_has_xx},
     {.name = "MSETNX", .race = CONDITION},
     {.name = "RENAMENX", .race = CONDITION},
     {.name = "RESTORE", .check = check_restore},
     {.name = "RESTORE-ASKING", .check = check_restore},
     {.name = "RPOP", .race = POP},
     {.name = "RPOPLPUSH", .race = POP},
-    {.name = "SET", .race = CONDITION, .races = set_has_condition},
+    {.name = "SET", .race = CONDITION, .races = set_has_condition, .also_races = set_has_xx},
     {.name = "SETNX", .race = CONDITION},
+    {.name = "SMOVE", .race = POP, .also_races = always},
     {.name = "SPOP", .race = POP, .check = check_spop},
     {.name = "SWAPDB", .refusal = FLUSH},
     {.name = "WATCH", .race = CONDITION},
+    {.name = "ZADD", .race = CONDITION, .also_races = scored_has_condition},
     {.name = "ZMPOP", .race = POP},
     {.name = "ZPOPMAX", .race = POP},
     {.name = "ZPOPMIN", .race = POP},
 };
 
 static const char *rule_refusal(struct gf_site_key *key, const struct gf_site_write *write,
-                                bool allows_races)
+                                enum gf_site_races races)
 {
     const struct rule *rule = gf_site_write_lookup(write, rules, GF_COUNT(rules), sizeof(*rule));
     const char *refusal;
 
     if (!rule)
-        return !allows_races && write->row->flags & GF_BLOCKING ? POP : NULL;
+        return races != GF_SITE_ALLOWS_RACES && write->row->flags & GF_BLOCKING ? POP : NULL;
     refusal = rule->check ? rule->check(key, write) : rule->refusal;
-    if (refusal || allows_races)
+    if (refusal || races == GF_SITE_ALLOWS_RACES)
         return refusal;
-    return !rule->races || rule->races(write) ? rule->race : NULL;
+    if (rule->races ? rule->races(write) : !rule->also_races)
+        return rule->race;
+    return races == GF_SITE_REFUSES_ALL && rule->also_races && rule->also_races(write) ? rule->race
+                                                                                       : NULL;
 }
 
 const char *gf_site_refusal(struct gf_site_key *key, const struct gf_site_write *write,
-                            bool allows_races)
+                            enum gf_site_races races)
 {
     const char *refusal;
 
@@ -355,7 +424,7 @@ const char *gf_site_refusal(struct gf_site_key *key, const struct gf_site_write 
         return STREAM;
     if (gf_site_write_is_in(write, "coordination"))
         return TREE;
-    refusal = rule_refusal(key, write, allows_races);
+    refusal = rule_refusal(key, write, races);
     if (refusal || !key)
         return refusal;
     return write_grows_whole(write) ? check_growth(key, write) : NULL;

@@ -4,19 +4,25 @@
  */
 #include "modules/sites/sites.h"
 
-#include "modules/sites/message.h"
+#include <stdlib.h>
 
-#define PART_CELLS 256u
+#include "modules/sites/marks.h"
+#include "modules/sites/message.h"
+#include "modules/sites/order.h"
+
 #define PART_SIZE (64u << 10)
-#define SCAN_CELLS 4u /* between two looks at the size */
+#define SCAN_CELLS 4u           /* between two looks at the size */
+#define BURST_SIZE (900u << 10) /* under the lowest proto-max-bulk-len */
+#define LIST_CELLS 16384u /* so many changes of a list arrive at once, and so in their order */
 
 struct receipt {
+    uint64_t zero; /* version 1 had the time here, so it takes this receipt for too old */
     uint64_t read_ms;
     uint64_t top;   /* of the head at the read: a higher stamp is a later write */
     uint64_t step;  /* of the head at the read */
     uint64_t floor; /* the same; without a floor, the head may go and its steps begin again */
     uint64_t from;  /* the cursor at which this part began */
-    uint64_t round_ms;
+    uint64_t round_ms, round_sequence;
     uint64_t phase; /* of the next part */
     uint64_t cursor;
     uint64_t ends_round;
@@ -28,9 +34,10 @@ struct receipt {
 struct part {
     struct gf_site_hint hint;
     struct gf_buf *message;
-    size_t size_limit;
-    uint32_t work;          /* cells and scans so far */
-    bool has_value;         /* the message has all live cells */
+    size_t began_size; /* of `message` */
+    uint32_t work;     /* cells and scans so far */
+    uint64_t version;
+    bool has_value;         /* the message has all live cells but the marks */
     struct gf_buf recorded; /* ids for the receipt */
 };
 
@@ -64,55 +71,125 @@ static bool expiry_is_due(struct gf_site_hint *hint)
 static void part_add(struct part *part, struct gf_bytes id)
 {
     struct gf_site_key *key = part->hint.key;
+    enum gf_site_kind kind = gf_site_id_kind(id);
+    bool is_in_value = !gf_site_kind_is_mark(kind) || kind == GF_SITE_LAYER;
     struct gf_site_cell cell;
 
+    if (gf_site_kind_is_mark(kind) && part->version == 1)
+        return;
     part->work++;
     gf_site_hint_load(&part->hint, gf_site_find(key, GF_SITE_DATA), id, &cell);
-    if (part->has_value && gf_site_cell_is_live(&cell))
+    if (gf_site_cell_is_real(&cell))
+        part->hint.head.version = GF_SITE_VERSION;
+    if (part->has_value && is_in_value && gf_site_cell_is_live(&cell))
         return;
-    gf_site_message_add(part->message, key, &cell);
+    gf_site_message_add(part->message, part->version, key, &cell);
     if (cell.has_record)
         gf_site_put_bytes(&part->recorded, id);
+}
+
+static int id_compare(const void *first, const void *second)
+{
+    struct gf_bytes a = *(const struct gf_bytes *)first, b = *(const struct gf_bytes *)second;
+
+    if (gf_site_id_kind(a) != GF_SITE_ELEMENT || gf_site_id_kind(b) != GF_SITE_ELEMENT)
+        return gf_bytes_compare(a, b);
+    return gf_site_order_compare_age(gf_site_id_name(a), gf_site_id_name(b));
+}
+
+/* Elements go from the oldest to the newest, so that most are pushed or popped there, too. */
+static void part_add_all(struct part *part, enum gf_site_db db, const struct gf_buf *scanned)
+{
+    struct gf_loader loader = gf_site_loader(gf_site_bytes(scanned));
+    struct gf_buf all = {0};
+    struct gf_bytes *ids;
+    size_t count = 0;
+
+    while (gf_loader_left(&loader) > 0) {
+        struct gf_bytes id = gf_load_bytes(&loader);
+
+        if (db == GF_SITE_UNCONFIRMED)
+            id = gf_site_id_name(id); /* a record's name is an id, and the head has none */
+        if (id.size == 0)
+            continue;
+        gf_buf_add(&all, (struct gf_bytes){(const char *)&id, sizeof(id)});
+        count++;
+    }
+    ids = (struct gf_bytes *)(void *)all.data;
+    if (count > 1 && part->hint.head.marks == GF_SITE_ELEMENT)
+        qsort(ids, count, sizeof(*ids), id_compare);
+    for (size_t i = 0; i < count; i++)
+        part_add(part, ids[i]);
+    gf_buf_deinit(&all);
 }
 
 /* Adds the cells of the value or those with unconfirmed records. Returns the next cursor. */
 static uint64_t part_fill(struct part *part, enum gf_site_db db, uint64_t cursor)
 {
+    bool is_list = db == GF_SITE_UNCONFIRMED && part->hint.head.marks == GF_SITE_ELEMENT;
+    bool is_burst = db == GF_SITE_UNCONFIRMED && part->hint.head.has_burst && !is_list;
+    size_t size_limit = part->began_size + (is_burst ? BURST_SIZE : PART_SIZE);
     struct gf_buf ids = {0};
 
     do {
-        struct gf_loader loader;
-
         ids.size = 0;
-        cursor = gf_site_scan(gf_site_find(part->hint.key, db), cursor, SCAN_CELLS, &ids);
-        loader = gf_site_loader(gf_site_bytes(&ids));
-        while (gf_loader_left(&loader) > 0) {
-            struct gf_bytes id = gf_load_bytes(&loader);
-
-            if (db == GF_SITE_UNCONFIRMED)
-                id = gf_site_id_name(id); /* a record's name is an id, and the head has none */
-            if (id.size > 0)
-                part_add(part, id);
-        }
-    } while (cursor != 0 && ++part->work < PART_CELLS && part->message->size < part->size_limit);
+        cursor = gf_site_scan(gf_site_find(part->hint.key, db), cursor,
+                              is_list ? LIST_CELLS : SCAN_CELLS, &ids);
+        part_add_all(part, db, &ids);
+    } while (cursor != 0 && (++part->work < GF_SITE_PART_CELLS || is_burst) &&
+             part->message->size < size_limit);
     gf_buf_deinit(&ids);
     return cursor;
+}
+
+/* A draft has no stamps, so its parts confirm no record. */
+static enum gf_site_part value_read(struct part *part, struct receipt *receipt)
+{
+    bool has_draft = part->version > 1;
+
+    receipt->cursor = part_fill(part, GF_SITE_DATA, receipt->from);
+    part->has_value = receipt->from == 0 && receipt->cursor == 0;
+    if (part->has_value)
+        return GF_SITE_PART_ALL;
+    if (receipt->cursor != 0)
+        receipt->phase = GF_SITE_SEND_VALUE;
+    else if (has_draft)
+        receipt->phase = GF_SITE_SEND_END;
+    if (has_draft)
+        part->recorded.size = 0;
+    return receipt->from == 0 ? GF_SITE_PART_FIRST : GF_SITE_PART_NEXT;
 }
 
 static void part_read(struct part *part, struct receipt *receipt)
 {
     const struct gf_site_head *head = &part->hint.head;
+    size_t part_at = gf_site_message_begin(part->message, &part->hint);
+    enum gf_site_part kind = head->phase == GF_SITE_SEND_END ? GF_SITE_PART_END : GF_SITE_PART_NONE;
 
-    gf_site_message_begin(part->message, &part->hint);
-    if (head->phase != GF_SITE_SEND_RECORDS) {
-        receipt->cursor = part_fill(part, GF_SITE_DATA, receipt->from);
-        receipt->phase = receipt->cursor != 0 ? GF_SITE_SEND_VALUE : GF_SITE_SEND_RECORDS;
-        part->has_value = receipt->from == 0 && receipt->cursor == 0;
-        if (!part->has_value)
-            return;
-    }
+    part->version = gf_site_hint_version(&part->hint);
+    if (head->phase == GF_SITE_SEND_FLOOR || head->phase == GF_SITE_SEND_VALUE)
+        kind = value_read(part, receipt);
+    if (part->version > 1)
+        part->message->data[part_at] = (char)kind;
+    if (kind == GF_SITE_PART_FIRST || kind == GF_SITE_PART_NEXT)
+        return;
     receipt->cursor = part_fill(part, GF_SITE_UNCONFIRMED, receipt->from);
     receipt->ends_round = receipt->cursor == 0;
+}
+
+/* Sums of floats can outlast the head that knew the other site's version. */
+static void part_read_in_any_version(struct part *part, struct receipt *receipt)
+{
+    const struct receipt blank = *receipt;
+
+    part_read(part, receipt);
+    if (part->version == gf_site_hint_version(&part->hint))
+        return;
+    *receipt = blank;
+    part->message->size = part->began_size;
+    part->recorded.size = part->work = 0;
+    part->has_value = false;
+    part_read(part, receipt);
 }
 
 static bool receipt_is_current(const struct receipt *sent, const struct gf_site_head *head)
@@ -124,7 +201,7 @@ static bool receipt_is_current(const struct receipt *sent, const struct gf_site_
 static bool message_read(struct gf_site_key *key, const struct receipt *previous,
                          struct gf_buf *message, struct gf_buf *receipt)
 {
-    struct part part = {.message = message, .size_limit = message->size + PART_SIZE};
+    struct part part = {.message = message, .began_size = message->size};
     const struct gf_site_head *head = &part.hint.head;
     struct receipt sent = {.read_ms = key->now_ms, .phase = GF_SITE_SEND_RECORDS};
     uint64_t numbers[RECEIPT_NUMBERS];
@@ -138,7 +215,10 @@ static bool message_read(struct gf_site_key *key, const struct receipt *previous
     sent.floor = head->floor;
     sent.from = previous ? previous->cursor : head->cursor;
     sent.round_ms = previous ? previous->round_ms : head->round_ms ?: key->now_ms;
-    part_read(&part, &sent);
+    sent.round_sequence = previous         ? previous->round_sequence
+                          : head->round_ms ? head->round_sequence
+                                           : key->sequence;
+    part_read_in_any_version(&part, &sent);
     sent.has_sequel = sent.cursor != 0 && sent.phase == head->phase;
 
     memcpy(numbers, &sent, sizeof(numbers));
@@ -163,10 +243,15 @@ static bool receipt_load(struct gf_loader *loader, uint64_t now_ms, struct recei
     for (size_t i = 0; i < RECEIPT_NUMBERS; i++)
         numbers[i] = gf_load_u64(loader);
     memcpy(receipt, numbers, sizeof(numbers));
-    for (ids = *loader; gf_loader_left(&ids) > 0;)
-        (void)gf_site_load_id(&ids);
-    return gf_loader_ok(&ids) && receipt->phase <= GF_SITE_SEND_VALUE &&
-           now_ms < receipt->read_ms + GF_SITE_TICKET_MS;
+    for (ids = *loader; gf_loader_left(&ids) > 0;) {
+        struct gf_site_cell cell = {.id = gf_site_load_id(&ids)};
+
+        if (gf_loader_ok(&ids) && gf_site_kind_is_mark(gf_site_id_kind(cell.id)) &&
+            !gf_site_mark_is_valid(&cell))
+            return false;
+    }
+    return gf_loader_ok(&ids) && receipt->zero == 0 && receipt->phase <= GF_SITE_SEND_END &&
+           receipt->phase != GF_SITE_SEND_FLOOR && now_ms < receipt->read_ms + GF_SITE_TICKET_MS;
 }
 
 bool gf_site_has_sequel(struct gf_bytes receipt)
@@ -193,7 +278,7 @@ static void cell_confirm(struct gf_site_hint *hint, struct gf_bytes id, uint64_t
     bool is_rewritten;
 
     gf_site_hint_load(hint, gf_site_find(hint->key, GF_SITE_DATA), id, &cell);
-    is_rewritten = gf_site_cell_own(&cell, hint->key->site) > top;
+    is_rewritten = gf_stamp_max(gf_site_cell_own(&cell, hint->key->site), cell.echo) > top;
     /* A confirmed record is written, too: its sums below the floor must not outlast the head. */
     gf_site_hint_store(hint, &cell, cell.is_unconfirmed && is_rewritten);
 }
@@ -204,14 +289,19 @@ static void head_confirm(struct gf_site_head *head, const struct receipt *sent)
 
     if (head->deadline_stamp <= sent->top)
         head->sends_deadline = false;
-    if (sent->ends_round && (is_next || sent->from == 0) && sent->round_ms > head->since_ms)
-        head->since_ms = sent->round_ms;
+    if (sent->ends_round && (is_next || sent->from == 0) && sent->step >= head->renewed_step) {
+        head->since_ms = gf_stamp_max(head->since_ms, sent->round_ms);
+        head->since_sequence = sent->round_sequence;
+    }
     if (!is_next)
         return;
+    if (sent->ends_round && sent->top == head->top)
+        head->has_burst = false;
     head->step += !sent->has_sequel;
     head->phase = sent->phase;
     head->cursor = sent->cursor;
     head->round_ms = sent->ends_round ? 0 : sent->round_ms;
+    head->round_sequence = sent->ends_round ? 0 : sent->round_sequence;
     head->cause = (struct gf_site_cause){0};
 }
 

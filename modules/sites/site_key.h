@@ -1,6 +1,6 @@
 /* One covered key, as the server lends it to the merge of two sites (sites.h).
  *
- * The key's *hint* is two ordinary hashes with the key's own name, in two hidden databases. They
+ * The key's *hint* is two ordinary hashes with the key's own name, in hidden databases. They
  * change only through `run`, so they are logged, replicated and moved like any key.
  */
 #pragma once
@@ -15,13 +15,20 @@ enum gf_site_db {
     GF_SITE_DATA,        /* what clients see */
     GF_SITE_UNCONFIRMED, /* has the key exactly while something is to be sent; nothing expires */
     GF_SITE_STAMPS,      /* fields expire here, so it needs gf_keyspace_purge_slice */
+    GF_SITE_ORDER,       /* beside a list, the positions of its elements (order.h) */
+    GF_SITE_DRAFT,       /* a large value of the other site, until all its parts are here */
 };
+
+/* Version 1 is that of go-fish 0.3.0. It has no marks, no sums of floats and no drafts. */
+#define GF_SITE_VERSION 2u
 
 struct gf_site_key {
     struct gf_bytes name; /* must not point into a keyspace */
     uint64_t hash;        /* gf_keyspace_hash of the name */
     uint64_t now_ms;      /* also the clock of `run` */
+    uint64_t sequence;    /* any number; see gf_site_unconfirmed_since */
     uint8_t site;         /* 0 or 1 */
+    uint8_t version;      /* that all nodes of both sites are known to understand */
     /* Runs an ordinary one-key command in that database, and logs it if it changes something.
      * words[1] is `name`. It never pauses, and maxmemory does not refuse it. All runs within one
      * call of sites.h are atomic. Returns the RESP2 reply, which is valid until the next run. */

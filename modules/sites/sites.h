@@ -44,17 +44,26 @@ struct gf_site_write {
     uint64_t members;     /* of a set or sorted set */
     bool has_number;      /* the counter exists ... */
     int64_t number;       /* ... with this value */
+    double real;          /* ... or this one */
+    uint8_t marks;        /* enum gf_site_kind of those that it writes; or GF_SITE_NONE */
+    uint64_t length;      /* elements of a list, or layers of a filter */
     struct gf_buf cells;  /* owned: the cells that may change */
+};
+
+/* Which writes are refused, because both sites could grant them at once. */
+enum gf_site_races {
+    GF_SITE_ALLOWS_RACES,
+    GF_SITE_REFUSES_SOME, /* as go-fish 0.3.0 did, and the links that it has made still do */
+    GF_SITE_REFUSES_ALL,
 };
 
 /* gf_site_refusal - why a command must not run on this covered key, or NULL. Changes nothing. Ask
  * for each key that a write may change (not GF_KEY_RO), and for each key of WATCH.
  *
- * key           may be NULL for WATCH, FLUSHDB, FLUSHALL and SWAPDB
- * allows_races  the link has the option ALLOW-RACES
+ * key        may be NULL for WATCH, FLUSHDB, FLUSHALL and SWAPDB
  */
 const char *gf_site_refusal(struct gf_site_key *key, const struct gf_site_write *write,
-                            bool allows_races);
+                            enum gf_site_races races);
 
 /* gf_site_value_refusal - why RENAME, COPY or MOVE must not bring this value to a covered key, or
  * NULL. The object is in `keyspace`, and may be a stub. */
@@ -91,12 +100,17 @@ void gf_site_expired(struct gf_site_key *key, uint64_t deadline_ms);
  */
 const char *gf_site_adopt(struct gf_site_key *key);
 
-/* gf_site_unconfirmed_since_ms - the other site has all writes to the key from before this time.
- * It advances also for a key that is written all the time.
+/* What gf_site_key had at some moment. */
+struct gf_site_since {
+    uint64_t time_ms, sequence;
+};
+
+/* gf_site_unconfirmed_since - the other site has stored all writes to the key from before then, or
+ * a client's write has beaten them. It advances also for a key that is written all the time.
  *
  * hint       an object of GF_SITE_UNCONFIRMED, not a stub
  */
-uint64_t gf_site_unconfirmed_since_ms(const struct gf_object *hint);
+struct gf_site_since gf_site_unconfirmed_since(const struct gf_object *hint);
 
 /* gf_site_read - appends the next message and its receipt. Runs nothing, so it gives the same part
  * until that is confirmed. A receipt has about 40 bytes, and the names of the stamped cells.
@@ -121,9 +135,9 @@ bool gf_site_confirm(struct gf_site_key *key, struct gf_bytes receipt);
 
 struct gf_site_merged {
     const char *refusal; /* NULL, or the reason why the message must not be confirmed */
-    /* With a refusal: a large collection is being erased in steps, and this was one. Merge the
-     * message again while its ticket lasts, or let the sender repeat it. */
-    bool is_unfinished;
+    /* With a refusal: nothing is wrong. The key has expired here, and the sender must hear of that
+     * before its renewal can be stored. It repeats the message meanwhile. */
+    bool is_early;
     uint32_t lost_count; /* writes of either site that lost against a concurrent one */
 };
 

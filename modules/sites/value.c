@@ -4,10 +4,11 @@
 #include "modules/hashes/hashes.h"
 #include "modules/keyspace/stub.h"
 #include "modules/sets/sets.h"
+#include "modules/sites/marks.h"
 #include "modules/strings/strings.h"
 #include "modules/zsets/zsets.h"
 
-_Static_assert(GF_PACKED_TEXT_MAX >= GF_DOUBLE_TEXT_MAX, "a score fits the text of a cell");
+_Static_assert(GF_SITE_TEXT_MAX >= GF_PACKED_TEXT_MAX, "a packed value fits the text of a cell");
 
 void gf_site_run_plain(struct gf_site_key *key, enum gf_site_db db, const char *verb)
 {
@@ -83,16 +84,25 @@ bool gf_site_field(const struct gf_object *hash, struct gf_bytes name,
     return gf_site_kind_of(hash) == GF_SITE_HASH && gf_hash_get(&view, name, ret_entry);
 }
 
-bool gf_site_get(const struct gf_object *object, struct gf_bytes id, char *text,
-                 struct gf_bytes *ret_value)
+bool gf_site_fits(const struct gf_object *object, struct gf_bytes id)
+{
+    if (gf_site_kind_is_mark(gf_site_id_kind(id)))
+        return gf_site_mark_fits(object, id);
+    return gf_site_kind_of(object) == gf_site_id_kind(id);
+}
+
+bool gf_site_get(struct gf_site_key *key, const struct gf_object *object, struct gf_bytes id,
+                 char *text, struct gf_bytes *ret_value)
 {
     enum gf_site_kind kind = gf_site_id_kind(id);
     struct gf_bytes name = gf_site_id_name(id);
     struct gf_dict_entry entry;
 
     *ret_value = GF_BYTES("");
-    if (!object || gf_site_kind_of(object) != kind)
+    if (!object || !gf_site_fits(object, id))
         return false;
+    if (gf_site_kind_is_mark(kind))
+        return gf_site_mark_get(key, object, id, text, ret_value);
     if (kind == GF_SITE_STRING) {
         *ret_value = gf_string_bytes(object, text);
     } else if (kind == GF_SITE_HASH) {
@@ -150,6 +160,19 @@ static void scan_small(struct scan *scan, const struct gf_object *object)
     }
 }
 
+static void scan_ground(struct scan *scan, const struct gf_object *object)
+{
+    const struct gf_bloom *bloom = gf_site_filter_of(object);
+
+    gf_site_put_id(scan->ids, scan->kind, GF_BYTES(""));
+    for (uint32_t i = 0; bloom && i < bloom->head.layers; i++) {
+        struct gf_site_layer layer = gf_site_layer_of(bloom, i);
+
+        gf_site_put_id(scan->ids, GF_SITE_LAYER,
+                       (struct gf_bytes){(const char *)&layer, sizeof(layer)});
+    }
+}
+
 uint64_t gf_site_scan(const struct gf_object *object, uint64_t cursor, uint32_t count,
                       struct gf_buf *ids)
 {
@@ -158,7 +181,7 @@ uint64_t gf_site_scan(const struct gf_object *object, uint64_t cursor, uint32_t 
     if (!object)
         return 0;
     if (!gf_site_kind_is_collection(scan.kind))
-        gf_site_put_id(ids, scan.kind, GF_BYTES(""));
+        scan_ground(&scan, object);
     else if (!gf_object_is_structure(object))
         scan_small(&scan, object);
     else if (scan.kind == GF_SITE_ZSET)
@@ -166,6 +189,19 @@ uint64_t gf_site_scan(const struct gf_object *object, uint64_t cursor, uint32_t 
     else
         return gf_dict_scan(gf_object_pointer(object), cursor, count, scan_visit, &scan);
     return 0;
+}
+
+bool gf_site_set_in(struct gf_site_key *key, enum gf_site_db db, struct gf_bytes id,
+                    struct gf_bytes value)
+{
+    enum gf_site_kind kind = gf_site_id_kind(id);
+
+    GF_ASSERT(gf_site_kind_is_collection(kind));
+    if (kind == GF_SITE_HASH)
+        return gf_site_reply_is_ok(GF_SITE_RUN(key, db, "HSET", gf_site_id_name(id), value));
+    if (kind == GF_SITE_SET)
+        return gf_site_reply_is_ok(GF_SITE_RUN(key, db, "SADD", gf_site_id_name(id)));
+    return gf_site_reply_is_ok(GF_SITE_RUN(key, db, "ZADD", value, gf_site_id_name(id)));
 }
 
 bool gf_site_set(struct gf_site_key *key, struct gf_bytes id, struct gf_bytes value,
@@ -177,13 +213,11 @@ bool gf_site_set(struct gf_site_key *key, struct gf_bytes id, struct gf_bytes va
     struct gf_bytes deadline = gf_bytes_of_u64(text, expires ? deadline_ms : 0);
     struct gf_bytes reply;
 
-    if (kind == GF_SITE_HASH)
-        reply = GF_SITE_RUN(key, GF_SITE_DATA, "HSET", gf_site_id_name(id), value);
-    else if (kind == GF_SITE_SET)
-        reply = GF_SITE_RUN(key, GF_SITE_DATA, "SADD", gf_site_id_name(id));
-    else if (kind == GF_SITE_ZSET)
-        reply = GF_SITE_RUN(key, GF_SITE_DATA, "ZADD", value, gf_site_id_name(id));
-    else if (kind == GF_SITE_WHOLE)
+    if (gf_site_kind_is_mark(kind))
+        return gf_site_mark_set(key, id, value);
+    if (gf_site_kind_is_collection(kind))
+        return gf_site_set_in(key, GF_SITE_DATA, id, value);
+    if (kind == GF_SITE_WHOLE)
         reply = GF_SITE_RUN(key, GF_SITE_DATA, "RESTORE", deadline, value, GF_BYTES("REPLACE"),
                             GF_BYTES("ABSTTL"));
     else if (expires)
@@ -201,14 +235,17 @@ bool gf_site_increment(struct gf_site_key *key, struct gf_bytes id, int64_t amou
 
     if (gf_site_id_kind(id) == GF_SITE_HASH)
         return gf_site_reply_is_ok(GF_SITE_RUN(key, GF_SITE_DATA, "HINCRBY", name, word));
-    return gf_site_reply_is_ok(GF_SITE_RUN(key, GF_SITE_DATA, "INCRBY", word));
+    return gf_site_id_kind(id) == GF_SITE_STRING &&
+           gf_site_reply_is_ok(GF_SITE_RUN(key, GF_SITE_DATA, "INCRBY", word));
 }
 
 void gf_site_remove(struct gf_site_key *key, struct gf_bytes id)
 {
     enum gf_site_kind kind = gf_site_id_kind(id);
 
-    if (kind == GF_SITE_HASH)
+    if (gf_site_kind_is_mark(kind))
+        gf_site_mark_remove(key, id);
+    else if (kind == GF_SITE_HASH)
         (void)GF_SITE_RUN(key, GF_SITE_DATA, "HDEL", gf_site_id_name(id));
     else if (kind == GF_SITE_SET)
         (void)GF_SITE_RUN(key, GF_SITE_DATA, "SREM", gf_site_id_name(id));

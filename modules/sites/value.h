@@ -36,16 +36,20 @@ uint64_t gf_site_count(const struct gf_object *object);
 bool gf_site_field(const struct gf_object *hash, struct gf_bytes name,
                    struct gf_dict_entry *ret_entry);
 
-/* gf_site_get - is the cell in the object, which may be NULL?
+/* gf_site_fits - the object can have this cell. */
+bool gf_site_fits(const struct gf_object *object, struct gf_bytes id);
+
+/* gf_site_get - is the cell in the key's object, which may be NULL?
  *
- * text       GF_PACKED_TEXT_MAX bytes, which the value may point at
+ * text       GF_SITE_TEXT_MAX bytes, which the value may point at
  * ret_value  a score as text; empty for a member of a set, and for GF_SITE_WHOLE
  */
-bool gf_site_get(const struct gf_object *object, struct gf_bytes id, char *text,
-                 struct gf_bytes *ret_value);
+bool gf_site_get(struct gf_site_key *key, const struct gf_object *object, struct gf_bytes id,
+                 char *text, struct gf_bytes *ret_value);
 
 /* gf_site_scan - appends the ids of about `count` cells, or of all in a small form. The object may
- * be NULL. Cursors are those of gf_dict_scan. */
+ * be NULL. Of the marks, only a filter's layers are among them. Cursors are those of
+ * gf_dict_scan. */
 uint64_t gf_site_scan(const struct gf_object *object, uint64_t cursor, uint32_t count,
                       struct gf_buf *ids);
 
@@ -53,6 +57,10 @@ uint64_t gf_site_scan(const struct gf_object *object, uint64_t cursor, uint32_t 
  * deadline if that is in the future. Returns false if the command failed. */
 bool gf_site_set(struct gf_site_key *key, struct gf_bytes id, struct gf_bytes value,
                  uint64_t deadline_ms);
+
+/* gf_site_set_in - the same for a field or member, in any database. */
+bool gf_site_set_in(struct gf_site_key *key, enum gf_site_db db, struct gf_bytes id,
+                    struct gf_bytes value);
 
 /* gf_site_increment - returns false if the cell is no integer, or would overflow. */
 bool gf_site_increment(struct gf_site_key *key, struct gf_bytes id, int64_t amount);

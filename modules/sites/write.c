@@ -1,8 +1,12 @@
 /* A client's write and an expiry become stamps. */
 #include "modules/sites/sites.h"
 
+#include <math.h>
+
+#include "modules/sites/deadline.h"
 #include "modules/sites/effect.h"
-#include "modules/sites/hint.h"
+#include "modules/sites/marks_write.h"
+#include "modules/sites/order.h"
 
 static struct gf_bytes counter_id(const struct gf_site_write *write)
 {
@@ -13,11 +17,23 @@ static struct gf_bytes counter_id(const struct gf_site_write *write)
 
 static bool counter_get(struct gf_site_key *key, struct gf_bytes id, int64_t *ret_number)
 {
-    char text[GF_PACKED_TEXT_MAX];
+    char text[GF_SITE_TEXT_MAX];
     struct gf_bytes value;
 
-    return gf_site_get(gf_site_find(key, GF_SITE_DATA), id, text, &value) &&
+    return gf_site_get(key, gf_site_find(key, GF_SITE_DATA), id, text, &value) &&
            gf_bytes_parse_i64(value, ret_number);
+}
+
+/* NAN: it is no number. */
+static double real_get(struct gf_site_key *key, struct gf_bytes id, bool *ret_is_present)
+{
+    char text[GF_SITE_TEXT_MAX];
+    struct gf_bytes value;
+    double real = 0;
+
+    *ret_is_present =
+        id.size > 0 && gf_site_get(key, gf_site_find(key, GF_SITE_DATA), id, text, &value);
+    return !*ret_is_present || gf_bytes_parse_double(value, &real) ? real : NAN;
 }
 
 /* Puts each member's score behind its id. That of an absent member is empty. */
@@ -29,9 +45,9 @@ static void scores_note(struct gf_site_key *key, struct gf_buf *cells)
 
     while (gf_loader_left(&ids) > 0) {
         struct gf_bytes id = gf_load_bytes(&ids), score;
-        char text[GF_PACKED_TEXT_MAX];
+        char text[GF_SITE_TEXT_MAX];
 
-        (void)gf_site_get(object, id, text, &score);
+        (void)gf_site_get(key, object, id, text, &score);
         gf_site_put_bytes(&noted, id);
         gf_site_put_bytes(&noted, score);
     }
@@ -44,10 +60,11 @@ static bool write_restates(struct gf_site_key *key, const struct gf_site_write *
     struct gf_loader ids = gf_site_loader(gf_site_bytes(&write->cells));
     bool restates = write->effect == GF_SITE_WRITES && write->row->key_last == 1 &&
                     (write->kind == GF_SITE_SET || write->kind == GF_SITE_ZSET);
-    char text[GF_PACKED_TEXT_MAX];
+    char text[GF_SITE_TEXT_MAX];
 
     for (struct gf_bytes value; restates && gf_loader_left(&ids) > 0;)
-        restates = gf_site_get(gf_site_find(key, GF_SITE_DATA), gf_load_bytes(&ids), text, &value);
+        restates =
+            gf_site_get(key, gf_site_find(key, GF_SITE_DATA), gf_load_bytes(&ids), text, &value);
     return restates;
 }
 
@@ -59,12 +76,18 @@ void gf_site_before_write(struct gf_site_key *key, struct gf_site_write *write)
     write->kind = gf_site_kind_of(object);
     write->deadline_ms = object ? gf_object_expire_ms(object) : 0;
     write->number = 0;
+    write->length = 0;
+    write->marks = GF_SITE_NONE;
     write->cells.size = 0;
     write->effect = write->row ? gf_site_effect_of(key, write, &write->cells) : GF_SITE_REPLACES;
     write->restates = write_restates(key, write);
     write->sets_deadline = gf_site_sets_deadline(write);
     if (write->effect == GF_SITE_INCREMENTS)
         write->has_number = counter_get(key, counter_id(write), &write->number);
+    else if (write->effect == GF_SITE_ADDS_REAL)
+        write->real = real_get(key, counter_id(write), &write->has_number);
+    else if (write->effect == GF_SITE_EDITS && key->version > 1)
+        gf_site_marks_prepare(key, write);
     else if (write->effect == GF_SITE_MAY_WRITE)
         scores_note(key, &write->cells);
     else if (write->effect == GF_SITE_TAKES)
@@ -76,9 +99,14 @@ void gf_site_write_deinit(struct gf_site_write *write)
     gf_buf_deinit(&write->cells);
 }
 
-static void cell_stamp(struct gf_site_hint *hint, struct gf_bytes id, uint64_t stamp)
+static void sum_store(struct gf_site_hint *hint, struct gf_site_cell *cell, uint64_t stamp)
 {
-    gf_site_hint_store(hint, &(struct gf_site_cell){.id = id, .stamp = stamp}, true);
+    struct gf_site_sum *sum = &cell->sums[hint->key->site];
+
+    if (sum->stamp == GF_STAMP_NEVER)
+        sum->born = stamp;
+    sum->stamp = stamp;
+    gf_site_hint_store(hint, cell, true);
 }
 
 /* Returns false if the increment is no part of a sum: INCREX may delete, or jump to a bound. */
@@ -93,10 +121,26 @@ static bool sum_stamp(struct gf_site_hint *hint, const struct gf_site_write *wri
         __builtin_sub_overflow(number, write->number, &amount) ||
         __builtin_add_overflow(sum->total, amount, &sum->total) || !gf_site_sum_fits(sum->total))
         return false;
-    if (sum->stamp == GF_STAMP_NEVER)
-        sum->born = stamp;
-    sum->stamp = stamp;
-    gf_site_hint_store(hint, &cell, true);
+    sum_store(hint, &cell, stamp);
+    return true;
+}
+
+/* What no sum can tell is a write of the cell. For a string, that is a replacement. */
+static bool real_stamp(struct gf_site_hint *hint, const struct gf_site_write *write, uint64_t stamp)
+{
+    struct gf_site_cell cell;
+    struct gf_site_sum *sum = &cell.sums[hint->key->site];
+    bool is_present;
+
+    gf_site_hint_find(hint, counter_id(write), write->has_number, &cell);
+    sum->real += real_get(hint->key, cell.id, &is_present) - write->real;
+    sum->has_real = true;
+    if (hint->key->version > 1 && is_present && isfinite(sum->real))
+        sum_store(hint, &cell, stamp);
+    else if (gf_site_id_kind(cell.id) != GF_SITE_STRING)
+        gf_site_hint_stamp_cell(hint, cell.id, stamp);
+    else
+        return false;
     return true;
 }
 
@@ -110,19 +154,32 @@ static bool listed_stamp(struct gf_site_hint *hint, const struct gf_site_write *
 
     while (gf_loader_left(&cells) > 0) {
         struct gf_bytes id = gf_load_bytes(&cells), value;
-        char text[GF_PACKED_TEXT_MAX];
+        char text[GF_SITE_TEXT_MAX];
 
-        if (write->effect == GF_SITE_TAKES && gf_site_get(object, id, text, &value))
+        if (write->effect == GF_SITE_TAKES && gf_site_get(hint->key, object, id, text, &value))
             continue;
         if (write->effect == GF_SITE_MAY_WRITE) {
-            (void)gf_site_get(object, id, text, &value);
+            (void)gf_site_get(hint->key, object, id, text, &value);
             if (gf_bytes_equal(value, gf_load_bytes(&cells)))
                 continue;
         }
-        cell_stamp(hint, id, stamp);
+        gf_site_hint_stamp_cell(hint, id, stamp);
         count++;
     }
     return write->effect != GF_SITE_TAKES || gf_site_count(object) + count == write->members;
+}
+
+/* A value that can have marks gets a new ground only with a floor, which erases the older ones. */
+static bool edit_stamp(struct gf_site_hint *hint, const struct gf_site_write *write, uint64_t stamp)
+{
+    const char id = GF_SITE_WHOLE;
+
+    if (write->marks != GF_SITE_NONE)
+        return gf_site_marks_stamp(hint, write, stamp);
+    if (!gf_site_write_is_in(write, "json") && !gf_site_write_is_in(write, "search"))
+        return false;
+    gf_site_hint_stamp_cell(hint, (struct gf_bytes){&id, 1}, stamp);
+    return true;
 }
 
 /* Stamps the changed cells. Returns false if the write must count as a replacement instead.
@@ -132,9 +189,6 @@ static bool listed_stamp(struct gf_site_hint *hint, const struct gf_site_write *
 static bool cells_stamp(struct gf_site_hint *hint, const struct gf_site_write *write,
                         enum gf_site_kind kind, uint64_t stamp)
 {
-    char edited = (char)(kind != GF_SITE_NONE ? kind : write->kind);
-    struct gf_bytes id = {.data = &edited, .size = 1};
-
     if (!write->is_prepared || write->effect == GF_SITE_REPLACES)
         return false;
     /* Cells of a new type must not reach the other site before the old type's removals. */
@@ -144,19 +198,26 @@ static bool cells_stamp(struct gf_site_hint *hint, const struct gf_site_write *w
     if (write->effect == GF_SITE_EXPIRES)
         return kind != GF_SITE_NONE;
     if (write->effect == GF_SITE_INCREMENTS)
-        return sum_stamp(hint, write, stamp);
-    if (write->effect != GF_SITE_EDITS)
-        return listed_stamp(hint, write, stamp);
-    if (edited != GF_SITE_STRING && edited != GF_SITE_WHOLE)
-        return false;
-    cell_stamp(hint, id, stamp);
-    return true;
+        return !gf_site_hint_marks_string(hint) && sum_stamp(hint, write, stamp);
+    if (write->effect == GF_SITE_ADDS_REAL)
+        return !gf_site_hint_marks_string(hint) && real_stamp(hint, write, stamp);
+    if (write->effect == GF_SITE_EDITS)
+        return edit_stamp(hint, write, stamp);
+    return listed_stamp(hint, write, stamp);
 }
 
-/* A new key writes its deadline even if it has none: the other site may remember an older one. */
-static bool deadline_is_written(const struct gf_site_write *write, uint64_t deadline_ms)
+/* A list gets positions of its own, so that no removal from the old one can meet its elements. */
+static void value_replace(struct gf_site_hint *hint, enum gf_site_kind kind, uint64_t stamp)
 {
-    return write->kind == GF_SITE_NONE || write->sets_deadline || deadline_ms != write->deadline_ms;
+    struct gf_site_key *key = hint->key;
+    const struct gf_object *object = gf_site_find_key(key, GF_SITE_DATA);
+
+    gf_site_hint_clear(hint);
+    gf_site_hint_set_floor(hint, stamp);
+    if (kind == GF_SITE_NONE)
+        hint->head.cause.deleted_stamp = stamp;
+    else if (key->version > 1 && gf_object_type(object) == GF_TYPE_LIST)
+        gf_site_order_fill(key, gf_site_order_length(gf_site_find(key, GF_SITE_DATA)), stamp);
 }
 
 void gf_site_after_write(struct gf_site_key *key, const struct gf_site_write *write)
@@ -171,14 +232,12 @@ void gf_site_after_write(struct gf_site_key *key, const struct gf_site_write *wr
     stamp = gf_site_hint_stamp(&hint, key->now_ms);
     if (write->kind != GF_SITE_NONE)
         hint.head.kind = write->kind;
-    if (!cells_stamp(&hint, write, kind, stamp)) {
-        gf_site_hint_clear(&hint);
-        gf_site_hint_set_floor(&hint, stamp);
-        if (kind == GF_SITE_NONE)
-            hint.head.cause.deleted_stamp = stamp;
-    }
-    if (kind != GF_SITE_NONE && deadline_is_written(write, hint.head.deadline_ms))
-        gf_site_hint_stamp_deadline(&hint, stamp);
+    if (!cells_stamp(&hint, write, kind, stamp))
+        value_replace(&hint, kind, stamp);
+    if (hint.unconfirmed.count > GF_SITE_PART_CELLS) /* two words for each cell */
+        hint.head.has_burst = true;
+    if (kind != GF_SITE_NONE)
+        gf_site_deadline_follow(&hint, write, stamp);
     (void)gf_site_hint_close(&hint);
 }
 

@@ -31,6 +31,13 @@ struct gf_hll_mark gf_hll_mark(struct gf_bytes element)
                                 .rank = (uint8_t)(__builtin_ctzll(zeroes) + 1)};
 }
 
+uint64_t gf_hll_element_for(struct gf_hll_mark mark)
+{
+    uint64_t zeroes = mark.rank > RANK_BITS ? 0 : (uint64_t)1 << (mark.rank - 1);
+
+    return gf_murmur64_invert(zeroes << INDEX_BITS | mark.index, HASH_SEED);
+}
+
 bool gf_hll_valid(struct gf_bytes bytes)
 {
     if (bytes.size < GF_HLL_HEADER_SIZE || memcmp(bytes.data, "HYLL", 4) != 0)

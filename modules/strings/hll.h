@@ -40,6 +40,9 @@ struct gf_hll_mark {
 /* gf_hll_mark - the mark of an element. */
 struct gf_hll_mark gf_hll_mark(struct gf_bytes element);
 
+/* gf_hll_element_for - eight bytes that have this mark. */
+uint64_t gf_hll_element_for(struct gf_hll_mark mark);
+
 /* gf_hll_valid - `bytes` begin as one does, and a dense one has its size. */
 bool gf_hll_valid(struct gf_bytes bytes);
 bool gf_hll_is_dense(struct gf_bytes bytes);

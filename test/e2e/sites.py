@@ -47,10 +47,16 @@ class Merges(Linked):
         ("SADD K a", "SREM K a; SADD K b", "SADD K c", "SMISMEMBER K a b c", [0, 1, 1]),
         ("SADD K a b", "SREM K a", "SADD K a", "SCARD K", 2),
         ("ZADD K 1 a", "ZADD K 2 a", "MULTI; ZADD K 1 a; EXISTS a b c d; EXEC", "ZSCORE K a", b"1"),
-        ("ZADD K 1 a", "ZINCRBY K 5 a; ZADD K 9 b", "ZINCRBY K 2 a", "ZMSCORE K a b", [b"3", b"9"]),
-        ("SET K 1", "INCRBYFLOAT K 0.25", "INCRBYFLOAT K 0.5", "GET K", b"1.5"),
+        ("ZADD K 1 a", "ZINCRBY K 5 a; ZADD K 9 b", "ZINCRBY K 2 a", "ZMSCORE K a b", [b"8", b"9"]),
+        ("SET K 1", "INCRBYFLOAT K 0.25", "INCRBYFLOAT K 0.5", "GET K", b"1.75"),
         ("SET K a", "APPEND K b", "APPEND K c", "GET K", b"ac"),
-        ("RPUSH K a", "RPUSH K b", "RPUSH K c", "LRANGE K 0 -1", [b"a", b"c"]),
+        ("RPUSH K a", "RPUSH K b", "RPUSH K c", "LRANGE K 0 -1", [b"a", b"b", b"c"]),
+        ("RPUSH K a b", "LPOP K; LPUSH K x", "LPOP K; LINSERT K BEFORE b y", "LLEN K", 3),
+        ("RPUSH K a b c", "LREM K 1 b", "LINSERT K AFTER a y", "LRANGE K 0 -1", [b"a", b"y", b"c"]),
+        ("DEL K", "SETBIT K 1 1", "SETBIT K 70 1", "BITCOUNT K", 2),
+        ("DEL K", "PFADD K a b", "PFADD K b c", "PFCOUNT K", 3),
+        ("DEL K", "BF.ADD K a", "BF.MADD K b c", "BF.MEXISTS K a b c", [1, 1, 1]),
+        ("DEL K", "HSET K a 1; EXPIREAT K 4000000000", "HSET K b 1", "EXPIRETIME K", 4000000000),
         ("JSON.SET K $ [1]", "JSON.ARRAPPEND K $ 2", "JSON.ARRAPPEND K $ 3", "JSON.GET K", b"[1,3]"),
         ("HSET K a 1", "HSET K b 1", "DEL K", "EXISTS K", 0),
         ("HSET K a 1", "DEL K", "HSET K b 1", "HKEYS K", [b"b"]),
@@ -96,6 +102,20 @@ class Merges(Linked):
         write(self.west, "ZREMRANGEBYRANK s:ranks 0 4500; DEL s:text s:wide")
         settle(*self.sites)
         self.assertEqual(self.east.ask_all([("ZCARD", "s:ranks"), ("EXISTS", "s:text", "s:wide")]), [499, 0])
+
+    def test_a_replacement_appears_whole_and_outlasts_a_crash(self):
+        self.west.ask("HSET", "s:whole", *range(6000))
+        settle(*self.sites)
+        write(self.east, "FT.CREATE wholes PREFIX 1 s:whole SCHEMA color TAG")
+        self.west.ask_all([("HSET", "next", "color", "red", *range(10000, 30000)), ("RENAME", "next", "s:whole")])
+        lengths = {3000}
+        self.assertTrue(eventually(lambda: lengths.add(self.east.ask("HLEN", "s:whole")) or 10001 in lengths, 60, 0))
+        self.assertEqual(lengths, {3000, 10001})
+        self.assertTrue(eventually(lambda: self.east.ask("FT.SEARCH", "wholes", "@color:{red}", "NOCONTENT")[0] == 1, 30))
+        write(self.east, "FT.DROPINDEX wholes")
+        deliver(self.west)
+        self.east.restart()
+        self.assertEqual(self.east.ask("HLEN", "s:whole"), 10001)
 
     def test_events_feeds_and_indexes(self):
         write(self.east, "CONFIG SET notify-keyspace-events KA; FEED.CREATE changes PREFIX s:doc;"
@@ -215,14 +235,14 @@ class MergesOverNodes(Merges):
 
 class Refused(Linked):
     WRITES = {
-        "a stream": ("XADD K * a 1", "XGROUP CREATE K g $ MKSTREAM", "RENAME stream K", "COPY stream K"),
+        "a stream": ("XADD K * a 1", "XGROUP CREATE K g $ MKSTREAM", "RENAME stream K", "COPY stream K REPLACE"),
         "a tree": ("REV.SET K /a 1",),
         "fields that expire": ("HEXPIRE K 9 FIELDS 1 a", "HSETEX K EX 9 FIELDS 1 a 1", "RENAME fields K"),
         "1 MiB": ("BF.RESERVE K 0.001 10000000", "RENAME long K"),
         "61 bits": (f"INCRBY K {1 << 62}", f"HINCRBY K a -{1 << 62}"),
         "ALLOW-RACES": ("SET K 1 NX", "SETNX K 1", "MSETNX other 1 K 1", "MSETEX 2 other 1 K 1 NX", "LPOP K",
                         "SPOP K", "GETDEL K", "BLPOP other K 1", "LMOVE K other LEFT LEFT", "ZMPOP 2 other K MIN",
-                        "RENAMENX plain K", "BLMOVE K other LEFT LEFT 1"),
+                        "RENAMENX plain K", "SET K 1 XX", "ZADD K NX 1 a", "COPY plain K", "SMOVE K other a", "BLMOVE K other LEFT LEFT 1"),
         "link": ("FLUSHDB", "FLUSHALL", "SWAPDB 0 1"),
     }
 

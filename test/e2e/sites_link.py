@@ -57,6 +57,8 @@ class Refusals(SitesCase):
                               (("SITE.LINK", "127.0.0.1", port, "TLS", "TLS"), "PREFIX"),
                               (link_to_port(port, "PREFIX", "x" * 2000), "1024"),
                               (("SITE._STORE", 1, 0, *link_to(east)[1:]), "only the server"),
+                              (link_to_port(port, "PREFIX", "t:*"), "no pattern"), (link_to_port(port, "V2"), "syntax"),
+                              (("FEED.CREATE", "changes", "PREFIX", "*"), "no pattern"), (("SITE._RAISE", 1), "only the server"),
                               (("HINTS", "AGE", "s:a"), "only the server"), (("SITE.WAIT", -1), "ERR"),
                               (("SITE.WAIT", 0), "no site"), (("SITE.UNLINK",), "no site")):
             self.refuses(east, words, reason)
@@ -274,6 +276,28 @@ class Settings(SitesCase):
             self.assertEqual(east.ask("SITE.WAIT", 100), 0)
             east.ask("CLIENT", "UNPAUSE")
         self.check_copies(east, west)
+
+    def test_a_pause_stops_no_delivery(self):
+        east, west = self.pair()
+        with cut(west):
+            east.ask_all([("FEED.CREATE", "changes"), ("SET", "s:a", 1), ("CLIENT", "PAUSE", 3600000, "WRITE")])
+            west.ask("CLIENT", "PAUSE", 3600000, "WRITE")
+        deliver(east)
+        self.assertEqual(west.ask("GET", "s:a"), b"1")
+        self.assertTrue(eventually(lambda: east.ask("XLEN", "changes") == 1, 30))
+
+    def test_the_list_shows_the_link_and_its_state(self):
+        def shown(name):
+            words = east.ask("SITE.LIST")[0]
+            return words[words.index(name) + 1]
+
+        east, west = self.pair()
+        self.assertEqual([shown(name) for name in (b"prefixes", b"port", b"version")], [[b"s:"], west.gateway.address[1], 2])
+        self.assertTrue(eventually(lambda: shown(b"state") == b"up", 30))
+        west.leader().kill()
+        self.assertTrue(eventually(lambda: shown(b"state") == b"failing" and shown(b"error"), 30))
+        east.ask("SITE.UNLINK")
+        self.assertEqual(east.ask("SITE.LIST"), [])
 
     def test_the_senders_limit_for_replies_holds_up_nothing(self):
         east, west = self.site("--client-output-buffer-limit", "normal 256kb 0 0", layout="spread"), self.site()

@@ -26,6 +26,12 @@ const struct gf_bytes fuzz_seeds[] = {
     SEED("\202\2\30\0\1"),
     SEED("\2\202\1\0\0\0\0\2\3f\1\0\0\1\1v"),
     SEED("\2\202\1\0\0\0\0"),
+    SEED("\10\10\40\1\1"),
+    SEED("\11\4\50\1\1"),
+    SEED("\12\1\40\0\7"),
+    SEED("\13\13\40\1\1"),
+    SEED("\14\14\50\1\1"),
+    SEED("\15\5\100\1\1"),
     {0},
 };
 
@@ -42,6 +48,12 @@ static void history_write(struct site_fixture *site, uint32_t choice)
         {"RPUSH k a b c", "LPOP k", "EXPIRE k 100"},
         {"INCR k", "DEL k", "JSON.SET k $ [1]"},
         {"INCR k", "PEXPIRE k 1", "INCR k"},
+        {"INCRBYFLOAT k 0.1", "INCRBYFLOAT k 1e300", "DEL l"},
+        {"ZINCRBY k 0.5 a", "ZADD k INCR 2 b", "ZREM k a"},
+        {"SETBIT k 9 1", "BITFIELD k SET u2 0 3", "SETBIT k 9 0"},
+        {"PFADD k a", "PFADD k", "PFADD k b c"},
+        {"BF.RESERVE k 0.1 1", "BF.ADD k a", "BF.MADD k b c"},
+        {"RPUSH l a b", "RENAME l k", "LINSERT k AFTER a c"},
     };
 
     for (size_t i = 0; i < GF_COUNT(histories[0]); i++) {
@@ -81,6 +93,7 @@ static void removal_check(struct site_fixture *empty, struct gf_bytes message)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gf_buf message = {0}, receipt = {0};
+    struct gf_site_merged merged;
     uint64_t runs;
 
     if (size < 2)
@@ -97,8 +110,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     site_fixture_reset(&sites[1], START_MS);
     history_write(&sites[1], data[1]);
     runs = sites[1].runs;
-    if (gf_site_merge(site_key(&sites[1], KEY), gf_site_bytes(&message)).refusal)
-        GF_ASSERT(sites[1].runs == runs);
+    merged = gf_site_merge(site_key(&sites[1], KEY), gf_site_bytes(&message));
+    /* Only the attempt tells that no filter can have a layer. */
+    GF_ASSERT(!merged.refusal || merged.is_early || sites[1].runs == runs ||
+              strstr(merged.refusal, "cannot store"));
     (void)gf_site_confirm(site_key(&sites[0], KEY), gf_site_bytes(&receipt));
 
     for (uint8_t i = 0; i < 2; i++)

@@ -16,7 +16,7 @@ import sys
 TICKET, KEEP, PART = 30, 60, 2
 NEVER, OLD, SECOND = 0, 1, 1000  # a stamp is time * SECOND + count * 2 + site
 FOREVER = 10**9
-RULES = "later floor sums resend clash keep ticket revive deleted create strict".split()
+RULES = "later floor sums resend clash keep ticket revive deleted create strict weak draft early".split()
 STRING = ("string", "")
 
 
@@ -49,6 +49,8 @@ class Head:
     expiry: tuple = ()  # of an unconfirmed floor: the deadline, and its stamp if unconfirmed
     sends_floor: bool = False
     sends_end: bool = False
+    ends_parts: bool = False  # all parts of the whole value are confirmed
+    draft_floor: int = NEVER  # of the value whose parts are arriving
     cursor: tuple | None = None  # of the whole value
     step: int = 0
     time: int = 0
@@ -57,20 +59,20 @@ class Head:
 class Site:
     def __init__(self, number, without):
         self.number, self.without, self.now = number, without, 0
-        self.data, self.end, self.head = {}, FOREVER, None
-        self.records, self.unsent = {}, set()  # by name: (stamp, sums, time)
+        self.data, self.end, self.head, self.draft = {}, FOREVER, None, {}
+        self.records, self.unsent, self.echoes = {}, set(), {}  # by name: (stamp, sums, time)
 
     def has_work(self):
         head = self.head
-        return head and (self.unsent or head.sends_end or head.cursor is not None)
+        return head and (self.unsent or head.sends_end or head.cursor is not None or head.ends_parts)
 
     def tick(self, now):
         self.now, keep = now, 0 if self.without == "keep" else KEEP
         for name, (_, sums, time) in list(self.records.items()):
             if not sums and name not in self.unsent and now > time + keep:
                 del self.records[name]
-        if self.head and not self.has_work() and now > self.head.time + keep:
-            self.head = None
+        if self.head and not self.has_work() and not self.head.draft_floor and now > self.head.time + keep:
+            self.head, self.end = None, self.end if self.data else FOREVER
         self.expire()
 
     def open(self):
@@ -107,6 +109,7 @@ class Site:
         head = self.head
         head.floor, head.expiry, head.step = floor, (), head.step + 1
         head.sends_floor, head.cursor = is_own, () if is_own else None
+        head.ends_parts, head.draft_floor, self.draft = False, NEVER, {}
 
     def replace(self, floor, data):
         self.data, self.records, self.unsent = data, {}, set()
@@ -122,8 +125,18 @@ class Site:
             head.expiry = (self.end, head.end_stamp if head.sends_end else NEVER)
 
     def adopt(self):
-        if self.data and self.open().cursor is None:
+        if self.data and self.open().cursor is None and not self.head.ends_parts:
             self.head.cursor, self.head.step = (), self.head.step + 1
+
+    def create(self, stamp):
+        """A new key removes only the deadline that this site has known."""
+        head, has_known, self.end = self.head, self.end != FOREVER, FOREVER
+        known = head.end_stamp if head.end_stamp > OLD else head.floor
+        if self.without == "weak":
+            self.set_end(FOREVER, stamp)
+        elif has_known and self.without != "create":
+            self.set_end(FOREVER, self.after(known) if known else stamp)
+        head.end_stamp = max(head.end_stamp, OLD)
 
     def write(self, verb, name=STRING, value=None):
         head = self.open()
@@ -138,9 +151,7 @@ class Site:
             self.set_end(self.now + value, stamp)
         elif verb in ("put", "incr") and all(kind == name[0] for kind, _ in self.data):
             if not self.data:
-                self.end = FOREVER
-                if self.without != "create":
-                    self.set_end(FOREVER, stamp)
+                self.create(stamp)
             cell = self.load(name) if verb == "incr" else Cell(stamp, value)
             if verb == "incr":
                 _, born, total = cell.sums.get(self.number, (0, stamp, 0))
@@ -153,56 +164,96 @@ class Site:
         if head.cursor is not None:
             rest = sorted(name for name in self.data if name >= head.cursor)
             names, cursor = rest[:PART], rest[PART] if rest[PART:] else None
-        return head, self.end, {name: self.load(name) for name in names}, cursor
+        is_part = head.cursor is not None and (head.cursor, cursor) != ((), None)
+        is_over = not self.data and not head.sends_end  # its deadline
+        return head, self.end, {name: self.load(name) for name in names}, cursor, is_part, is_over
 
-    def merge_floor(self, other):
+    def swap(self, floor):
+        """The draft replaces the value. Later cells survive."""
         head = self.head
-        if other.expiry and self.data and self.without != "revive":
+        survivors = {name: self.load(name).above(floor) for name in self.records}
+        if self.without != "floor":
+            self.data, self.records = self.draft if head.draft_floor == floor else {}, {}
+        self.unsent &= {name for name, cell in survivors.items() if cell.newest()}
+        self.set_floor(floor, is_own=False)
+        head.deleted = NEVER
+        return {name: cell for name, cell in survivors.items() if cell.newest()}
+
+    def merge_floor(self, other, is_part):
+        head = self.head
+        if other.expiry and self.data and self.without != "revive" and not head.draft_floor:
             end, end_stamp = other.expiry
             if self.end > end and head.end_stamp >= end_stamp and head.floor >= other.deleted:
                 self.set_floor(self.after(other.floor))
-                return
-        for name in list(self.data) if self.without != "floor" else []:
-            self.store(name, self.load(name).above(other.floor))
-        self.set_floor(other.floor, is_own=False)
-        head.deleted = NEVER
+                return {}
+        if not is_part or self.without == "draft":
+            return self.swap(other.floor)
+        if head.draft_floor != other.floor:
+            head.draft_floor, self.draft = other.floor, {}
+        return {}
+
+    def merge_end(self, other, end, cells, is_over):
+        head = self.head
+        live_top = max([cell.newest() for cell in cells.values() if cell.value() is not None], default=NEVER)
+        yields = self.number == 1 and other.end_stamp == head.end_stamp == OLD
+        if head.expiry and other.end_stamp >= head.expiry[1]:
+            head.expiry = (head.expiry[0], NEVER)
+        if (other.end_stamp > head.end_stamp or yields) and not is_over:
+            self.end, head.end_stamp, head.sends_end = end, other.end_stamp, False
+        elif (other.end_stamp, end) == (head.end_stamp, self.end):
+            head.sends_end = False
+        elif not self.data and not head.sends_end and end == FOREVER and live_top > head.end_stamp:
+            self.end = FOREVER
+
+    def merge_cell(self, name, theirs):
+        head, ours = self.head, self.load(name)
+        later = theirs if theirs.stamp > ours.stamp or self.without == "later" else ours
+        sums = dict(sorted([*ours.sums.items(), *theirs.sums.items()]))
+        sums = theirs.sums if self.without == "sums" else sums
+        cell = Cell(later.stamp, later.base, sums).above(head.floor)
+        if cell.value() is None or all(kind == name[0] for kind, _ in self.data):
+            self.store(name, cell)
+            if cell != ours and (head.cursor is not None or head.ends_parts):  # for the other's draft
+                self.unsent.add(name)
+                self.echoes[name] = self.after(head.top)
+        elif self.without != "clash":
+            self.set_floor(self.stamp(self.now))
+            self.set_end(self.end, head.floor)
 
     def merge(self, message):
-        (other, end, cells, _), head = message, self.open()
+        """Returns whether it may be confirmed."""
+        (other, end, cells, _, is_part, is_over), head, survivors = message, self.open(), {}
         floor = other.floor if other.sends_floor else NEVER
         head.top = max(head.top, floor, other.end_stamp, *(c.newest() for c in cells.values()))
         if floor > head.deleted:
             head.deleted = NEVER
-        if head.expiry and other.end_stamp >= head.expiry[1]:
-            head.expiry = (head.expiry[0], NEVER)
-        if floor > head.floor:
-            self.merge_floor(other)
-        if other.end_stamp > head.end_stamp:
-            self.end, head.end_stamp, head.sends_end = end, other.end_stamp, False
-        for name, theirs in cells.items():
-            ours = self.load(name)
-            later = theirs if theirs.stamp > ours.stamp or self.without == "later" else ours
-            sums = dict(sorted([*ours.sums.items(), *theirs.sums.items()]))
-            sums = theirs.sums if self.without == "sums" else sums
-            cell = Cell(later.stamp, later.base, sums).above(head.floor)
-            if cell.value() is None or all(kind == name[0] for kind, _ in self.data):
-                self.store(name, cell)
-            elif self.without != "clash":
-                self.set_floor(self.stamp(self.now))
-                self.set_end(self.end, head.floor)
+        if floor > head.floor and floor >= head.draft_floor:
+            survivors = self.merge_floor(other, is_part)
+        if other.floor == head.draft_floor != NEVER and not is_part and (other.ends_parts or other.cursor == ()):
+            survivors = self.swap(other.floor)
+        is_early = head.expiry and not other.expiry and end > head.expiry[0] and other.end_stamp >= max(head.expiry[1], OLD)
+        self.merge_end(other, end, cells, is_over)
+        if is_part and other.floor == head.draft_floor != NEVER:
+            self.draft.update({name: cell.base for name, cell in cells.items() if cell.stamp and cell.base is not None})
+            cells = {}
+        for name, theirs in [*cells.items(), *survivors.items()]:
+            self.merge_cell(name, theirs.above(head.draft_floor))
+        head.end_stamp = max(head.end_stamp, OLD if self.data else NEVER)
+        head.sends_end |= bool(self.data) and self.end != end
         self.expire()
+        return not is_early or self.without == "early"
 
     def confirm(self, message):
-        (sent, _, cells, cursor), head = message, self.open()
-        for name in cells.keys() & self.records.keys():
+        (sent, _, cells, cursor, is_part, _), head = message, self.open()
+        for name in set() if is_part else cells.keys() & self.records.keys():
             cell = self.load(name)
-            if cell.newest() <= sent.top or self.without == "resend":
+            if max(cell.newest(), self.echoes.get(name, NEVER)) <= sent.top or self.without == "resend":
                 self.unsent.discard(name)
             self.store(name, cell)
         head.sends_end &= head.end_stamp > sent.top
         if sent.step == head.step:
             head.sends_floor, head.expiry, head.deleted = False, (), NEVER
-            head.cursor, head.step = cursor, head.step + 1
+            head.cursor, head.ends_parts, head.step = cursor, is_part and cursor is None, head.step + 1
 
 
 def draw_write(chance, mix, step):
@@ -274,9 +325,9 @@ class Run:
             if luck >= 0.45 or self.now >= ticket and self.without != "ticket":
                 continue
             if verb == "merge":
-                self.sites[to].merge(message)
+                if self.sites[to].merge(message):
+                    self.network.append(("confirm", 1 - to, message, ticket))
                 self.commit(to)
-                self.network.append(("confirm", 1 - to, message, ticket))
             elif self.sites[to].has_work():
                 self.note(to)
                 self.sites[to].confirm(message)
@@ -295,32 +346,43 @@ class Run:
         return a.data == b.data and is_settled and is_exact
 
 
+def send(sender, receiver):
+    if sender.has_work() and receiver.merge(message := sender.read()):
+        sender.confirm(message)
+
+
 def story(without, *steps):
-    """Both values after steps of (time, site, write...); a step without a site heals the cut."""
+    """The sites after steps of (time, site, write...). A step without a write sends one message,
+    and one without a site heals the cut."""
     sites = [Site(0, without), Site(1, without)]
     for time, *write in steps:
         for site in sites:
             site.tick(1000 + time)
-        if write:
+        if write[1:]:
             sites[write[0]].write(*write[1:])
-        for sender, receiver in [] if write else [sites, sites[::-1]] * 4:
-            if sender.has_work():
-                message = sender.read()
-                receiver.merge(message)
-                sender.confirm(message)
-    return [site.data.get(STRING) for site in sites]
+        for number in [] if write[1:] else write or [0, 1] * 8:
+            send(sites[number], sites[1 - number])
+    return sites
 
 
 def first_failure(runs, without):
+    def values(*sites):
+        return [site.data.get(STRING) for site in sites]
+
     start = [(0, 0, "incr"), (0, 0, "expire", STRING, 100), (1,)]
     renew = (90, 1, "expire", STRING, 500)
     recreate = [(80, 0, "del"), (81, 0, "incr"), (81, 0, "expire", STRING, 5)]
-    for name, steps, value in [
-        ("a renewed session lives", [renew, (300,)], 1),
-        ("a deleted session stays deleted", [*recreate, renew, (300,)], None),
-        ("a new window counts both sites", [(101, 0, "incr"), (102, 1, "incr"), (103,)], 2),
+    replace = [(2, 0, "del"), *((2, 0, "put", ("set", name), 1) for name in "abcde")]
+    for name, steps, holds in [
+        ("a renewed session lives", [renew, (300,)], lambda *s: values(*s) == [1, 1]),
+        ("a deleted session stays deleted", [*recreate, renew, (300,)], lambda *s: values(*s) == [None, None]),
+        ("a new window counts both sites", [(101, 0, "incr"), (102, 1, "incr"), (103,)], lambda *s: values(*s) == [2, 2]),
+        ("a new key keeps the other's deadline", [(300,), (400, 0, "incr"), (400, 0, "expire", STRING, 50), (401, 1, "incr"), (402,)],
+         lambda *s: [site.end for site in s] == [1450, 1450]),
+        ("a reader sees no part", [*replace, (3, 0), (3, 0)], lambda _, b: values(b) == [1]),
+        ("a confirmed renewal is stored", [renew, (300, 1)], lambda a, b: b.has_work() or a.data),
     ]:
-        if story(without, *start, *steps) != [value, value]:
+        if not holds(*story(without, *start, *steps)):
             return name
     return next((f"seed {n}" for n in range(runs) if not Run(n, without).ends_well()), None)
 

@@ -6,6 +6,7 @@
 
 #include "modules/row.h"
 #include "modules/sites/value.h"
+#include "modules/strings/hll.h"
 #include "modules/strings/strings.h"
 
 #define WORDS_MAX 128
@@ -58,8 +59,10 @@ void site_fixture_init(struct site_fixture *site, uint8_t number)
     struct gf_limits *limits = &site->exec.limits;
 
     *site = (struct site_fixture){
-        .allows_races = true,
-        .key = {.site = number, .run = key_run, .keyspace = key_keyspace},
+        .key = {.site = number,
+                .version = GF_SITE_VERSION,
+                .run = key_run,
+                .keyspace = key_keyspace},
     };
     exec_fixture_init(&site->exec);
     site->exec.events = (struct gf_events){.wanted = GF_EVENT_CHANGED, .emit = event_note};
@@ -82,7 +85,7 @@ void site_fixture_deinit(struct site_fixture *site)
 
 void site_fixture_reset(struct site_fixture *site, uint64_t now_ms)
 {
-    for (uint32_t db = GF_SITE_DATA; db <= GF_SITE_STAMPS; db++)
+    for (uint32_t db = GF_SITE_DATA; db <= GF_SITE_DRAFT; db++)
         site->exec.space.clear(&site->exec.space, db);
     site->exec.now_ms = now_ms;
     site->exec.seed = 1;
@@ -141,7 +144,7 @@ const char *site_run_words(struct site_fixture *site, const struct gf_bytes *wor
     if (write.row && gf_command_arity_ok(write.row, count))
         keys = written_keys(&write, names);
     for (uint32_t i = 0; i < keys; i++) {
-        const char *refusal = gf_site_refusal(site_key(site, names[i]), &write, site->allows_races);
+        const char *refusal = gf_site_refusal(site_key(site, names[i]), &write, site->races);
 
         if (refusal)
             return refusal;
@@ -236,7 +239,7 @@ bool site_send(struct site_fixture *from, struct site_fixture *to)
         to->lost_count += merged.lost_count;
         if (!merged.refusal)
             (void)gf_site_confirm(key, gf_site_bytes(&receipt));
-        else if (!merged.is_unfinished)
+        else if (!merged.is_early)
             gf_panic(__FILE__, __LINE__, merged.refusal);
     }
     gf_buf_deinit(&names);
@@ -256,6 +259,16 @@ void site_settle(struct site_fixture *a, struct site_fixture *b)
     gf_panic(__FILE__, __LINE__, "the sites do not settle");
 }
 
+/* The same registers of a HyperLogLog can be packed in several ways. */
+static uint64_t string_digest(struct gf_bytes string, uint64_t seed)
+{
+    uint8_t registers[GF_HLL_REGISTERS];
+
+    if (gf_hll_valid(string) && gf_hll_merge(memset(registers, 0, sizeof(registers)), string))
+        string = (struct gf_bytes){(const char *)registers, sizeof(registers)};
+    return gf_keyspace_hash(seed, string);
+}
+
 uint64_t site_digest(struct site_fixture *site, enum gf_site_db db)
 {
     struct gf_buf names = {0};
@@ -269,7 +282,7 @@ uint64_t site_digest(struct site_fixture *site, enum gf_site_db db)
         char text[GF_I64_TEXT_MAX];
 
         if (type->id == GF_TYPE_STRING)
-            digest += gf_keyspace_hash(seed, gf_string_bytes(object, text));
+            digest += string_digest(gf_string_bytes(object, text), seed);
         else if (type->digest)
             digest += seed + type->digest(object, seed);
         else

@@ -1,4 +1,4 @@
-/* One of two sites, without a server. Every key is covered, and the databases 1 and 2 are the
+/* One of two sites, without a server. Every key is covered, and the databases 1 to 4 are the
  * hidden ones. The two sites have different hash seeds, and different limits for small forms. */
 #pragma once
 
@@ -8,11 +8,11 @@
 
 struct site_fixture {
     struct exec_fixture exec;
-    bool allows_races;    /* true at first */
-    uint64_t runs;        /* commands that the merge has run */
-    uint64_t lost_count;  /* of the merges of site_send */
-    size_t message_max;   /* the largest message of site_send, in bytes */
-    struct gf_buf events; /* names of the events of the data, each with a space behind it */
+    enum gf_site_races races; /* GF_SITE_ALLOWS_RACES at first */
+    uint64_t runs;            /* commands that the merge has run */
+    uint64_t lost_count;      /* of the merges of site_send */
+    size_t message_max;       /* the largest message of site_send, in bytes */
+    struct gf_buf events;     /* names of the events of the data, each with a space behind it */
 
     /* The fixture's own: */
     struct gf_site_key key;

@@ -26,7 +26,8 @@ static const char *feed_add(struct gf_destination_edit *edit)
 static void feed_create(struct gf_exec *x)
 {
     struct gf_destination feed;
-    const char *error = gf_destination_parse_feed(x->args->words + 1, x->args->count - 1, &feed);
+    const char *error = gf_destination_parse_feed(x->args->words + 1, x->args->count - 1, &feed)
+                            ?: gf_destination_check_new(&feed);
 
     if (error)
         gf_reply_error_text(x->reply, error);

@@ -1,13 +1,17 @@
-/* SITE.LINK, SITE.UNLINK and SITE.WAIT. services/courier/ has what the sites say to each other. */
+/* SITE.LINK, SITE.UNLINK, SITE.WAIT and SITE.LIST. services/courier/ has what the sites say to each
+ * other. */
 #include "core/text.h"
 #include "shards/admin/commands/destination_edit.h"
+#include "shards/admin/commands/reply_field.h"
 #include "shards/execution/dispatch/session.h"
+#include "shards/services/courier/site_courier.h"
 #include "shards/services/courier/site_link.h"
 #include "shards/storage/hints/hints.h"
 #include "shards/storage/hints/linked_key.h"
 #include "shards/worker.h"
 
 #define STORE_HEAD_WORDS 3u /* the name, the link's number and the side */
+#define LINE_HEAD_WORDS 2u  /* of a destination: its index and its number */
 
 /* ---- commands that wait for a courier -------------------------------------------------------- */
 
@@ -76,7 +80,8 @@ static struct site_call *call_start(struct gf_exec *x)
 static void site_link(struct gf_exec *x)
 {
     struct gf_destination site;
-    const char *error = gf_destination_parse_site(x->args->words + 1, x->args->count - 1, &site);
+    const char *error = gf_destination_parse_site(x->args->words + 1, x->args->count - 1, &site)
+                            ?: gf_destination_check_new(&site);
     struct site_call *call;
 
     if (error || x->args->count > GF_DESTINATION_WORDS_MAX) {
@@ -126,12 +131,38 @@ static const char *site_add(struct gf_destination_edit *edit)
     return NULL;
 }
 
-static void site_store(struct gf_exec *x)
+static void own_edit_start(struct gf_exec *x, gf_destination_editor *editor)
 {
     if (gf_session_of(x)->conn->session.user == GF_USER_UNCHECKED)
-        gf_destination_edit_start(x, site_add);
+        gf_destination_edit_start(x, editor);
     else
         gf_reply_error_text(x->reply, "ERR only the server itself can use this: see SITE.LINK");
+}
+
+static void site_store(struct gf_exec *x)
+{
+    own_edit_start(x, site_add);
+}
+
+static const char *version_raise(struct gf_destination_edit *edit)
+{
+    const struct gf_destination *site = &edit->old->all[GF_SITE_INDEX];
+    struct gf_bytes words[GF_DESTINATION_WORDS_MAX + STORE_HEAD_WORDS + 1];
+    uint32_t count = site->words_count - LINE_HEAD_WORDS;
+    uint64_t number;
+
+    if (!gf_bytes_parse_u64(edit->shared.fanout.words[1], &number) || number == 0 ||
+        number != site->number || count >= GF_COUNT(words))
+        return "ERR this site has no such link";
+    memcpy(words, site->words + LINE_HEAD_WORDS, count * sizeof(*words));
+    words[count] = GF_BYTES("V2");
+    gf_destination_edit_put(edit, GF_SITE_INDEX, number, words, count + (site->version == 1));
+    return NULL;
+}
+
+static void site_raise(struct gf_exec *x)
+{
+    own_edit_start(x, version_raise);
 }
 
 static const char *site_remove(struct gf_destination_edit *edit)
@@ -147,6 +178,34 @@ static void site_unlink(struct gf_exec *x)
 
     if (!site || !gf_session_of(x)->conn->limits || gf_destination_edit_permits(x, site))
         gf_destination_edit_start(x, site_remove);
+}
+
+/* ---- SITE.LIST ------------------------------------------------------------------------------- */
+
+static void site_list(struct gf_exec *x)
+{
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+    const struct gf_destination *site = gf_hints_destination(worker, GF_SITE_INDEX);
+    const char *error = worker->hints->figures[GF_SITE_INDEX].error;
+    struct gf_reply *reply = x->reply;
+
+    gf_reply_array(reply, site != NULL);
+    if (!site)
+        return;
+    gf_reply_map(reply, 8);
+    gf_reply_field_text(reply, "host", site->address.host);
+    gf_reply_field_int(reply, "port", site->address.port);
+    gf_reply_bulk_text(reply, "prefixes");
+    gf_reply_array(reply, site->prefixes_count);
+    for (uint32_t i = 0; i < site->prefixes_count; i++)
+        gf_reply_bulk(reply, site->prefixes[i]);
+    gf_reply_bulk_text(reply, "tls");
+    gf_reply_bool(reply, site->needs_tls);
+    gf_reply_bulk_text(reply, "allow-races");
+    gf_reply_bool(reply, site->allows_races);
+    gf_reply_field_int(reply, "version", site->version);
+    gf_reply_field_text(reply, "state", gf_site_courier_state(worker));
+    gf_reply_field_text(reply, "error", error);
 }
 
 /* clang-format off */
@@ -173,6 +232,17 @@ static const struct gf_command commands[] = {
         .arity = 2, .since = "8.0.0", .group = "server", .complexity = "O(N), N = partitions",
         .summary = "Waits until the other site has all earlier writes of this one.",
         GF_ARGS({.name = "timeout", .type = GF_ARG_INTEGER}),
+    },
+    {
+        .name = "SITE.LIST", .run = site_list, .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT, .arity = 1,
+        .since = "8.0.0", .group = "server", .complexity = "O(N), N = prefixes",
+        .summary = "The link to the other site, and its state.",
+    },
+    {
+        .name = "SITE._RAISE", .run = site_raise, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = 2,
+        .since = "8.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "Internal. Both sites of the link have been updated.",
+        GF_ARGS({.name = "link", .type = GF_ARG_INTEGER}),
     },
     {
         .name = "SITE._STORE", .run = site_store, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = -7,

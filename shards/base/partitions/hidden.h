@@ -13,6 +13,9 @@ struct gf_worker;
 enum gf_hidden {
     GF_HIDDEN_STAMPS = GF_DESTINATIONS_MAX, /* of cells that the other site has */
     GF_HIDDEN_STATE,                        /* a hash for each destination */
+    /* From GF_RELEASE_SITE_VERSION on. See enum gf_site_db. */
+    GF_HIDDEN_ORDER,
+    GF_HIDDEN_DRAFT,
     GF_HIDDEN_COUNT
 };
 

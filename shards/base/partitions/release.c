@@ -31,6 +31,9 @@ static bool has_gap(const struct gf_bytes *words, uint32_t count)
 static const struct gf_novelty novelties[] = {
     {.name = "feed.create", .version = 4, .applies = has_maxsize},
     {.name = "xtrim", .version = GF_RELEASE_GAP_VERSION, .applies = has_gap},
+    {.name = "site._bloom", .version = GF_RELEASE_SITE_VERSION},
+    {.name = "site._list", .version = GF_RELEASE_SITE_VERSION},
+    {.name = "site._raise", .version = GF_RELEASE_SITE_VERSION},
     {0},
 };
 

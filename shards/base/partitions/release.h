@@ -30,7 +30,8 @@ struct gf_worker;
 #define GF_RELEASE_OLDEST 3
 #define GF_RELEASE_ADVICE "update all nodes to go-fish 0.3.0 first"
 
-#define GF_RELEASE_GAP_VERSION 4 /* XTRIM ... GAP */
+#define GF_RELEASE_GAP_VERSION 4  /* XTRIM ... GAP */
+#define GF_RELEASE_SITE_VERSION 4 /* version 2 of a link: its hints, and the SITE._ commands */
 
 struct gf_novelty {
     /* As in COMMAND LIST: "set", "config|set". With a final dot: all writes that begin so. */

@@ -84,7 +84,7 @@ const char *gf_destination_parse_site(const struct gf_bytes *words, uint32_t cou
     const char *error = NULL;
     int64_t port;
 
-    *ret_site = (struct gf_destination){0};
+    *ret_site = (struct gf_destination){.version = 1};
     if (count >= 2 && gf_bytes_parse_i64(words[1], &port))
         ret_site->address = gf_source_address_of(words[0], port);
     if (ret_site->address.port == 0)
@@ -94,6 +94,10 @@ const char *gf_destination_parse_site(const struct gf_bytes *words, uint32_t cou
             ret_site->needs_tls = true;
         else if (gf_bytes_is(words[i], "ALLOW-RACES"))
             ret_site->allows_races = true;
+        else if (gf_bytes_is(words[i], "ALL-CONDITIONS"))
+            ret_site->refuses_all_conditions = true;
+        else if (gf_bytes_is(words[i], "V2"))
+            ret_site->version = 2;
         else if (gf_bytes_is(words[i], "PREFIX") && ++i < count)
             error = prefix_add(ret_site, words[i]);
         else
@@ -101,6 +105,19 @@ const char *gf_destination_parse_site(const struct gf_bytes *words, uint32_t cou
     }
     qsort(ret_site->prefixes, ret_site->prefixes_count, sizeof(struct gf_bytes), prefix_compare);
     return error || ret_site->prefixes_count > 0 ? error : "ERR a link needs at least one PREFIX";
+}
+
+const char *gf_destination_check_new(const struct gf_destination *destination)
+{
+    for (uint32_t i = 0; i < destination->prefixes_count; i++) {
+        struct gf_bytes prefix = destination->prefixes[i];
+
+        if (prefix.size > 0 && prefix.data[prefix.size - 1] == '*')
+            return "ERR a prefix is no pattern, so this one would cover only keys with a * in "
+                   "their names: leave the * out";
+    }
+    return destination->version > 1 || destination->refuses_all_conditions ? "ERR syntax error"
+                                                                           : NULL;
 }
 
 uint64_t gf_destination_terms(const struct gf_destination *site)

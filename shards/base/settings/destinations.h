@@ -4,6 +4,9 @@
  *     feed INDEX NUMBER STREAM [OPTION ...];        the options of FEED.CREATE
  *     site INDEX NUMBER SIDE HOST PORT OPTION ...;  those of SITE.LINK. Both sites have the number
  *
+ * The server adds two options to a link, once both sites understand them. V2 is its version of
+ * modules/sites/. ALL-CONDITIONS refuses those races too that go-fish 0.3.0 let pass.
+ *
  * A key of database 0 is *covered* by the destinations that have one of its prefixes.
  */
 #pragma once
@@ -39,6 +42,8 @@ struct gf_destination {
     struct gf_source_address address;
     bool needs_tls;
     bool allows_races;
+    bool refuses_all_conditions;
+    uint8_t version;
 };
 
 struct gf_destinations {
@@ -63,6 +68,9 @@ const char *gf_destination_parse_feed(const struct gf_bytes *words, uint32_t cou
 /* gf_destination_parse_site - the same for SITE.LINK. */
 const char *gf_destination_parse_site(const struct gf_bytes *words, uint32_t count,
                                       struct gf_destination *ret_site);
+
+/* gf_destination_check_new - an error for what only a stored destination may have; or NULL. */
+const char *gf_destination_check_new(const struct gf_destination *destination);
 
 /* gf_destinations_mark - a hash of which feeds there are; 0 without any, or for NULL. */
 static inline uint64_t gf_destinations_mark(const struct gf_destinations *destinations)

@@ -432,6 +432,7 @@ static const struct row {
     {.name = "FT.SYNUPDATE", .run = share, .check = adoption_await},
     {.name = "FEED.CREATE", .run = share, .check = adoption_await},
     {.name = "FEED.DROP", .run = share, .check = adoption_await},
+    {.name = "SITE._RAISE", .run = share, .check = adoption_await},
     {.name = "SITE._STORE", .run = share, .check = adoption_await},
     {.name = "SITE.UNLINK", .run = share, .check = adoption_await},
     {.name = "FT.CONFIG", .subcommand = "SET", .run = share, .applies = sets_shared},

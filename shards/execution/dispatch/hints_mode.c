@@ -83,7 +83,7 @@ static const char *why_not_merged(const struct gf_worker *worker,
         is_covered |= gf_destination_has_prefix_of(site, call->words[i]);
     if (!is_covered || (call->db != 0 && !(traits & GF_ALL_DATABASES)))
         return NULL;
-    return gf_site_refusal(NULL, &write, site->allows_races);
+    return gf_site_refusal(NULL, &write, gf_linked_key_races(site));
 }
 
 static const char *why_refused(const struct gf_admission *a)

@@ -28,6 +28,7 @@ struct gf_courier {
     uint64_t busy_ns;    /* when it last had work */
     uint64_t failing_ns; /* since when its rounds fail; or 0 */
     bool has_warned;
+    bool has_had_contact, is_copying; /* for gf_site_courier_state */
     bool has_lost_partner; /* by its last answer, the other site may lack what it has confirmed */
 
     struct gf_self_client client;

@@ -14,8 +14,9 @@
 #include "shards/worker.h"
 
 #define ROUND_KEYS 32768u
-#define ROUND_PAGES 32u             /* of the first copy */
-#define PART_SIZE (64u << 10)       /* of a collection in one message, about */
+#define ROUND_PAGES 32u       /* of the first copy */
+#define PART_SIZE (64u << 10) /* of a collection in one message, about */
+#define BURST_SIZE (1u << 20)
 #define ROUND_NS (5 * GF_SECOND_NS) /* aimed at on a slow link; well below GF_SITE_TICKET_MS */
 #define RETRY_NS (GF_SECOND_NS / 2)
 #define ROUND_TRIPS 3u             /* our beat, the messages, their beat */
@@ -30,6 +31,7 @@ struct carrier {
     struct gf_bytes link;      /* its number, as a word */
     uint64_t deadline_ms;      /* of messages, by the other site's clock; 0: there is no contact */
     uint64_t size_max;         /* GF_FACT_SIZE_MAX of the other site */
+    uint64_t other_version;    /* GF_FACT_VERSION */
     uint64_t contact_ns;       /* the last one; or the courier's start */
     uint64_t first_contact_ns; /* or 0 */
     uint64_t trip_ns;          /* how long the last contact took */
@@ -117,10 +119,23 @@ static bool contact_make(struct carrier *c)
         return false;
     c->deadline_ms = other.of[GF_FACT_TIME_MS] + GF_SITE_TICKET_MS;
     c->size_max = other.of[GF_FACT_SIZE_MAX];
+    c->other_version = other.of[GF_FACT_VERSION];
     c->contact_ns = core->now_ns;
     c->first_contact_ns = c->first_contact_ns ?: c->contact_ns;
     c->trip_ns = c->contact_ns - began_ns;
     return true;
+}
+
+/* Messages of either version may cross, so each site does this in its own time. */
+static void version_raise(struct carrier *c)
+{
+    const struct gf_destination *site = gf_hints_destination(c->courier->worker, GF_SITE_INDEX);
+
+    if (!site || site->version > 1 || c->own.of[GF_FACT_VERSION] == 1 || c->other_version == 1)
+        return;
+    gf_courier_add(c->courier, GF_WORDS(GF_BYTES("SITE._RAISE"), c->link));
+    if (gf_bytes_equal(gf_courier_run(c->courier), GF_BYTES("+OK\r\n")))
+        gf_log_line(GF_LOG_NOTICE, "hints: both sites are updated, so the link now has version 2");
 }
 
 static bool contact_renew(struct carrier *c)
@@ -130,8 +145,13 @@ static bool contact_renew(struct carrier *c)
     if (c->deadline_ms != 0 && c->dialog.outbound.state == GF_OUTBOUND_OPEN &&
         worker->core->now_ns < c->contact_ns + GF_SECOND_NS)
         return true;
+    if (!contact_make(c))
+        return false;
+    if (!is_steward(worker))
+        return true;
+    version_raise(c);
     /* An idle site beats too, or a copy that is started beside it could take its place. */
-    return contact_make(c) && (!is_steward(worker) || own_beat_raise(c));
+    return own_beat_raise(c);
 }
 
 static void contact_miss(struct carrier *c)
@@ -162,6 +182,8 @@ static size_t hint_weigh(const struct gf_pickup *pickup, const struct gf_object 
 
     if (gf_locks_has_holder(&worker->locks, hash)) /* its value may be half changed */
         return PART_SIZE;
+    if (has_parts && size > PART_SIZE) /* the changes of one command may go together */
+        return size < BURST_SIZE ? size : BURST_SIZE;
     size += value ? gf_hint_memory(worker, value) : 0;
     return has_parts && size > PART_SIZE ? PART_SIZE : size;
 }
@@ -337,7 +359,22 @@ static void round_run(struct carrier *c)
     else if (has_overflowed || c->dialog.outbound.state != GF_OUTBOUND_OPEN)
         gf_pickup_shrink(&c->pickup, 4);
     copy_advance(c);
+    c->courier->has_had_contact = true;
+    c->courier->is_copying = !c->own.of[GF_FACT_IS_COPIED];
     gf_courier_end_round(c->courier, load);
+}
+
+const char *gf_site_courier_state(const struct gf_worker *worker)
+{
+    const struct gf_courier *courier = &worker->couriers->carriers[GF_SITE_INDEX];
+
+    if (!gf_routine_runs(&courier->routine))
+        return "following";
+    if (worker->hints->figures[GF_SITE_INDEX].error[0])
+        return "failing";
+    if (!courier->has_had_contact)
+        return "connecting";
+    return courier->is_copying ? "copying" : "up";
 }
 
 void gf_site_courier_run(struct gf_courier *courier)

@@ -13,3 +13,6 @@
 #include "shards/services/courier/courier.h"
 
 void gf_site_courier_run(struct gf_courier *courier);
+
+/* gf_site_courier_state - the word of SITE.LIST, as this core sees it. */
+const char *gf_site_courier_state(const struct gf_worker *worker);

@@ -148,7 +148,7 @@ static bool facts_parse(struct gf_courier *courier, struct gf_bytes reply,
 
     for (uint32_t i = 0; i < GF_FACTS_COUNT; i++)
         ret_facts->of[i] = (uint64_t)gf_resp_number(gf_resp_next(&rest)) & INT64_MAX;
-    if (gf_resp_count(reply) < GF_FACTS_COUNT || ret_facts->of[GF_FACT_PROTOCOL] < GF_SITE_PROTOCOL)
+    if (gf_resp_count(reply) < GF_FACTS_COUNT || ret_facts->of[GF_FACT_VERSION] == 0)
         return gf_courier_fail(courier, "the other server does not answer like a site");
     return true;
 }

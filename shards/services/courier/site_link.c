@@ -6,6 +6,8 @@
 #include "shards/server.h"
 #include "shards/services/courier/site_dialog.h"
 #include "shards/services/courier/site_scan.h"
+#include "shards/storage/hints/linked_key.h"
+#include "shards/storage/hints/survey.h"
 #include "shards/worker.h"
 
 #define LOOK_NS 20000000u
@@ -13,7 +15,7 @@
 
 /* The answer of HINTS AGE; zero after an error. */
 struct age {
-    uint64_t now_ms, horizon_ms, hints_count;
+    uint64_t sequence, confirmed, hints_count;
 };
 
 static void age_ask(struct gf_courier *courier, uint32_t partition)
@@ -31,8 +33,8 @@ static struct age age_next(struct gf_courier *courier, struct gf_bytes *replies)
     struct gf_bytes rest = gf_resp_body(gf_courier_next(courier, replies));
     struct age age;
 
-    age.now_ms = (uint64_t)gf_resp_number(gf_resp_next(&rest));
-    age.horizon_ms = (uint64_t)gf_resp_number(gf_resp_next(&rest));
+    age.sequence = (uint64_t)gf_resp_number(gf_resp_next(&rest));
+    age.confirmed = (uint64_t)gf_resp_number(gf_resp_next(&rest));
     age.hints_count = (uint64_t)gf_resp_number(gf_resp_next(&rest));
     return age;
 }
@@ -72,6 +74,7 @@ static bool side_choose(struct gf_site_dialog *dialog, struct gf_destination *si
         return false;
     if (own.of[GF_FACT_INVITATION] == site->number)
         return gf_courier_fail(courier, "this address leads to this site itself");
+    site->version = other.of[GF_FACT_VERSION] > 1 && own.of[GF_FACT_VERSION] > 1 ? 2 : 1;
     if (other.of[GF_FACT_LINK] == 0)
         return true;
     if (other.of[GF_FACT_TERMS] != gf_destination_terms(site))
@@ -108,12 +111,16 @@ static bool link_store(struct gf_courier *courier, const struct gf_destination *
     bool adds_tls = courier->worker->settings.tls_replication && !site->needs_tls;
     struct gf_bytes replies;
 
-    gf_resp_put_header(out, '*', 3 + count + adds_tls);
+    gf_resp_put_header(out, '*', 3 + count + adds_tls + 2 * (site->version > 1));
     gf_resp_put_word(out, GF_BYTES("SITE._STORE"));
     gf_resp_put_number(out, site->number);
     gf_resp_put_number(out, site->side);
     for (uint32_t i = 0; i < count + adds_tls; i++)
         gf_resp_put_word(out, i < count ? words[i] : GF_BYTES("TLS"));
+    if (site->version > 1) {
+        gf_resp_put_word(out, GF_BYTES("V2"));
+        gf_resp_put_word(out, GF_BYTES("ALL-CONDITIONS"));
+    }
     courier->commands_count++;
     replies = gf_courier_run(courier);
     return gf_courier_next(courier, &replies).size > 0;
@@ -154,26 +161,28 @@ bool gf_site_link_open(struct gf_courier *courier, const struct gf_bytes *words,
 
 /* ---- waiting --------------------------------------------------------------------------------- */
 
-/* A partition's goal is the time of its first answer, by its own node's clock. Returns whether all
- * have passed theirs. */
-static bool goals_look(struct gf_courier *courier, uint64_t *goals_ms)
+/* A partition's goal is the first number that it has answered from its present core. Returns
+ * whether all have passed theirs. */
+static bool goals_look(struct gf_courier *courier, uint64_t *goals)
 {
     uint32_t count = courier->worker->server->router.partitions_count;
     bool have_passed = true;
     struct gf_bytes replies;
 
     for (uint32_t i = 0; i < count; i++) {
-        if (goals_ms[i] != PASSED)
+        if (goals[i] != PASSED)
             age_ask(courier, i);
     }
     replies = gf_courier_run(courier);
     for (uint32_t i = 0; i < count; i++) {
-        struct age age = goals_ms[i] != PASSED ? age_next(courier, &replies) : (struct age){0};
+        struct age age = goals[i] != PASSED ? age_next(courier, &replies) : (struct age){0};
 
-        goals_ms[i] = goals_ms[i] ?: age.now_ms;
-        if (age.horizon_ms > goals_ms[i])
-            goals_ms[i] = PASSED;
-        have_passed &= goals_ms[i] == PASSED;
+        if (age.sequence != 0 &&
+            (goals[i] == 0 || !gf_sequences_are_related(age.sequence, goals[i])))
+            goals[i] = age.sequence;
+        if (age.confirmed > goals[i])
+            goals[i] = PASSED;
+        have_passed &= goals[i] == PASSED;
     }
     return have_passed;
 }
@@ -197,19 +206,19 @@ static bool is_copied(struct gf_courier *courier)
 bool gf_site_link_await(struct gf_courier *courier)
 {
     const struct gf_worker *worker = courier->worker;
-    uint64_t *goals_ms =
+    uint64_t *goals =
         gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count * sizeof(uint64_t));
     uint64_t link = link_of(worker);
     bool has_copy = false, have_passed = false;
 
     while (link != 0 && link_of(worker) == link && gf_courier_goes_on(courier) && !have_passed) {
         has_copy = has_copy || is_copied(courier);
-        have_passed = has_copy && goals_look(courier, goals_ms) &&
+        have_passed = has_copy && goals_look(courier, goals) &&
                       !worker->couriers->carriers[GF_SITE_INDEX].has_lost_partner;
         if (!have_passed)
             gf_courier_sleep(courier, LOOK_NS);
     }
-    gf_free(GF_MEMORY_OTHER, goals_ms);
+    gf_free(GF_MEMORY_OTHER, goals);
     courier->error[0] = '\0'; /* a partition that does not answer has just not passed */
     if (link == 0 || link_of(worker) != link)
         return gf_courier_fail(courier, "no site is linked");

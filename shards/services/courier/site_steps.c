@@ -11,7 +11,6 @@
 
 #define INVITATION_MS "60000" /* the inviting site renews it */
 #define INVITATIONS_MAX 32u   /* in one partition */
-#define ERASE_STEPS 4u        /* of one merge */
 #define FRAME_SIZE 1024u      /* more than the other words of SITE.MERGE */
 #define COPY_PART 4u          /* of the limit of hints: the rest is for clients */
 
@@ -89,7 +88,7 @@ static void facts_reply(struct gf_exec *x, struct gf_key_edit *edit)
 {
     const struct gf_destination *site = gf_hints_destination(edit->cause.worker, GF_SITE_INDEX);
     const uint64_t given[] = {
-        [GF_FACT_PROTOCOL] = GF_SITE_PROTOCOL,
+        [GF_FACT_VERSION] = gf_linked_key_version_max(edit->cause.worker),
         [GF_FACT_TIME_MS] = x->now_ms,
         [GF_FACT_LINK] = site ? site->number : 0,
         [GF_FACT_SIDE] = site ? site->side : 0,
@@ -181,23 +180,19 @@ void gf_site_step_message(struct gf_exec *x, struct gf_key_edit *edit)
 
 static void message_merge(struct gf_exec *x, struct gf_key_edit *edit, struct gf_bytes message)
 {
-    struct gf_site_merged merged = {.is_unfinished = true};
     struct gf_linked_key linked;
-    uint64_t lost_count = 0;
+    struct gf_site_merged merged;
 
     gf_departure_reap(edit);
     edit->cause.is_merge = true;
-    for (uint32_t i = 0; i < ERASE_STEPS && merged.is_unfinished; i++) {
-        merged = gf_site_merge(gf_linked_key_open(&linked, edit), message);
-        lost_count += merged.lost_count;
-    }
-    edit->cause.worker->hints->figures[GF_SITE_INDEX].conflicts_count += lost_count;
-    if (lost_count > 0)
+    merged = gf_site_merge(gf_linked_key_open(&linked, edit), message);
+    edit->cause.worker->hints->figures[GF_SITE_INDEX].conflicts_count += merged.lost_count;
+    if (merged.lost_count > 0)
         gf_exec_event(x, 0, edit->key, GF_EVENT_GENERIC, "conflict");
-    if (merged.refusal && !merged.is_unfinished)
+    if (merged.refusal && !merged.is_early)
         gf_linked_key_reply_refusal(x->reply, merged.refusal);
     else
-        gf_reply_int(x->reply, !merged.is_unfinished);
+        gf_reply_int(x->reply, !merged.is_early);
 }
 
 void gf_site_step_merge(struct gf_exec *x, struct gf_key_edit *edit)
@@ -213,6 +208,9 @@ void gf_site_step_merge(struct gf_exec *x, struct gf_key_edit *edit)
         gf_reply_error_text(x->reply, "ERR this message is not from the other site");
     else if (x->now_ms > deadline_ms)
         gf_reply_error_text(x->reply, "TRYAGAIN a message has taken over 30 seconds");
+    else if (message.size > 0 &&
+             (uint8_t)message.data[0] > gf_linked_key_version_max(edit->cause.worker))
+        gf_reply_error_text(x->reply, "ERR the message has a format that this site does not know");
     else
         message_merge(x, edit, message);
 }
@@ -263,11 +261,12 @@ static uint64_t hints_count(const struct gf_key_edit *edit, uint32_t hidden)
 void gf_site_step_age(struct gf_exec *x, struct gf_key_edit *edit)
 {
     uint64_t waiting_count = hints_count(edit, GF_SITE_INDEX);
-    uint64_t horizon_ms =
-        gf_survey_horizon_ms(edit->cause.worker, edit->partition->id, GF_SITE_INDEX);
+    uint64_t others_count = hints_count(edit, GF_HIDDEN_STAMPS) +
+                            hints_count(edit, GF_HIDDEN_ORDER) + hints_count(edit, GF_HIDDEN_DRAFT);
+    uint64_t confirmed = gf_survey_confirmed(edit->cause.worker, edit->partition->id);
 
     gf_reply_array(x->reply, 3);
-    gf_reply_int(x->reply, (int64_t)x->now_ms);
-    gf_reply_int(x->reply, waiting_count > 0 ? (int64_t)horizon_ms : INT64_MAX);
-    gf_reply_int(x->reply, (int64_t)(waiting_count + hints_count(edit, GF_HIDDEN_STAMPS)));
+    gf_reply_int(x->reply, (int64_t)gf_survey_sequence_end(edit->cause.worker));
+    gf_reply_int(x->reply, waiting_count > 0 ? (int64_t)confirmed : INT64_MAX);
+    gf_reply_int(x->reply, (int64_t)(waiting_count + others_count));
 }

@@ -11,8 +11,9 @@
  *   HINTS SETTLE key link receipt               that message is merged; 1: there is more to send
  *   HINTS ADOPT key link                        the first copy; 1: pause it. Link 0 only checks
  *   HINTS COPIED key link                       sets GF_FACT_IS_COPIED
- *   HINTS AGE key                               the time, the horizon of the key's partition
- *                                               (hints/survey.h), and its number of hints
+ *   HINTS AGE key                               a number of the core's sequence, which ends; up to
+ *                                               which the key's partition is confirmed
+ *                                               (hints/survey.h); and its number of hints
  *
  * The key of HELLO and COPIED is the link's first prefix. GF_HIDDEN_STATE has the facts there.
  * A HELLO with beat 0 leaves an *invitation* at a site without a link. Only the invited site can
@@ -26,11 +27,9 @@
 
 #include "shards/storage/hints/key_edit.h"
 
-#define GF_SITE_PROTOCOL 1u
-
 /* Their order is on the wire, and their numbers are stored as fields. New ones go at the end. */
 enum gf_site_fact {
-    GF_FACT_PROTOCOL,
+    GF_FACT_VERSION, /* gf_linked_key_version_max */
     GF_FACT_TIME_MS,
     GF_FACT_LINK, /* its number; 0: the site has none */
     GF_FACT_SIDE,

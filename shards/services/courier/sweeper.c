@@ -20,7 +20,7 @@ static uint32_t suspects_of(const struct gf_worker *worker)
     if (gf_hidden_is_unsure(worker))
         return 0;
     if (gf_hints_destination(worker, GF_SITE_INDEX))
-        wanted |= 1u << GF_HIDDEN_STAMPS;
+        wanted |= 1u << GF_HIDDEN_STAMPS | 1u << GF_HIDDEN_ORDER | 1u << GF_HIDDEN_DRAFT;
     return ((1u << GF_HIDDEN_COUNT) - 1) & ~wanted;
 }
 

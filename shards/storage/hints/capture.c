@@ -24,11 +24,11 @@ struct change_head {
     size_t key_size, event_size, said_size;
 };
 
-/* Its words do the same to any copy of its key. */
+/* Its words do the same to any copy of its key. Only go-fish knows the edits of a link. */
 static bool is_repeatable(const struct gf_exec *x)
 {
     return x->command && gf_command_has_one_key(x->command) && !x->reply->failed &&
-           !(x->command->flags & GF_SEEDED) && !gf_command_is_strict(x->command);
+           !(x->command->flags & (GF_SEEDED | GF_ADMIN)) && !gf_command_is_strict(x->command);
 }
 
 /* ---- the sink -------------------------------------------------------------------------------- */

@@ -45,6 +45,19 @@ void gf_key_edit_deinit(struct gf_key_edit *edit)
     gf_buf_deinit(&edit->reply);
 }
 
+/* Of a draft, into database 0. */
+static bool is_move(const struct gf_command *command)
+{
+    return command && (command->flags & GF_TWO_DATABASES);
+}
+
+/* The log that is being rewritten may have the target's database already, but not the source's. */
+static bool move_may_be_half(const struct gf_key_edit *edit)
+{
+    return edit->cause.staged ||
+           gf_compact_is_writing(&edit->cause.worker->compact, edit->partition->id);
+}
+
 static void change_log(const struct gf_key_edit *edit, const struct gf_exec *x)
 {
     struct gf_worker *worker = edit->cause.worker;
@@ -57,6 +70,8 @@ static void change_log(const struct gf_key_edit *edit, const struct gf_exec *x)
         gf_record_key(worker, edit->cause.staged, x->db, edit->key, x->now_ms);
     else
         gf_record_edit(worker, edit->partition->id, x, !edit->cause.is_background);
+    if (gf_exec_is_inexact(x) && is_move(x->command))
+        gf_record_key(worker, edit->cause.staged, 0, edit->key, x->now_ms);
     worker->record.staged = outer;
     if (!edit->cause.staged)
         gf_durable_changed(worker, &edit->hash);
@@ -75,14 +90,16 @@ static void command_run(const struct gf_key_edit *edit, struct gf_exec *x)
     x->command->run(x);
     context->untouched = was_untouched;
     /* The write that it belongs to must not count without its hint. */
-    if (hidden < GF_HIDDEN_COUNT && x->reply->failed && x->reply->failure == GF_MSG_OOM)
+    if (hidden < GF_HIDDEN_COUNT && hidden != GF_HIDDEN_DRAFT && x->reply->failed &&
+        x->reply->failure == GF_MSG_OOM)
         gf_durable_give_up(worker, "there is no memory for a hint");
     if (!x->changed)
         return;
     if (hidden < GF_DESTINATIONS_MAX)
         gf_survey_add(worker, edit->partition, (uint32_t)hidden,
                       gf_core_data_size(worker->core) - size);
-    if (x->reply->failed || (x->command->flags & GF_INEXACT))
+    if (x->reply->failed || (x->command->flags & GF_INEXACT) ||
+        (is_move(x->command) && move_may_be_half(edit)))
         gf_exec_set_inexact(x);
     change_log(edit, x);
 }
@@ -92,8 +109,9 @@ struct gf_bytes gf_key_edit_run(struct gf_key_edit *edit, uint32_t db, const str
 {
     struct gf_worker *worker = edit->cause.worker;
     _Alignas(8) char inside[sizeof(struct gf_chunk) + REPLY_INSIDE];
-    bool is_captured =
-        edit->cause.is_merge && db == 0 && (gf_hints_covering(worker, edit->key) & GF_ALL_FEEDS);
+    const struct gf_command *command = gf_registry_find(worker->plugins->registry, words[0]);
+    bool is_captured = edit->cause.is_merge && (db == 0 || is_move(command)) &&
+                       (gf_hints_covering(worker, edit->key) & GF_ALL_FEEDS);
     struct gf_capture capture;
     struct gf_chain chain;
     struct gf_reply reply;
@@ -106,7 +124,7 @@ struct gf_bytes gf_key_edit_run(struct gf_key_edit *edit, uint32_t db, const str
         .key_hash = edit->hash,
         .db = db,
         .space = &worker->space.space,
-        .command = gf_registry_find(worker->plugins->registry, words[0]),
+        .command = command,
         .limits = &worker->limits,
         .registry = worker->plugins->registry,
         .events = &worker->events.events,

@@ -5,16 +5,21 @@
 
 #include "modules/keyspace/stub.h"
 #include "shards/base/partitions/keys.h"
+#include "shards/base/partitions/release.h"
 #include "shards/server.h"
 #include "shards/storage/hints/capture.h"
 #include "shards/storage/hints/hints.h"
+#include "shards/storage/hints/survey.h"
 #include "shards/worker.h"
 
 static uint32_t db_of(const struct gf_worker *worker, enum gf_site_db db)
 {
-    if (db == GF_SITE_DATA)
-        return 0;
-    return gf_hints_db(worker, db == GF_SITE_STAMPS ? GF_HIDDEN_STAMPS : GF_SITE_INDEX);
+    static const uint8_t hidden[] = {[GF_SITE_UNCONFIRMED] = GF_SITE_INDEX,
+                                     [GF_SITE_STAMPS] = GF_HIDDEN_STAMPS,
+                                     [GF_SITE_ORDER] = GF_HIDDEN_ORDER,
+                                     [GF_SITE_DRAFT] = GF_HIDDEN_DRAFT};
+
+    return db == GF_SITE_DATA ? 0 : gf_hints_db(worker, hidden[db]);
 }
 
 static struct gf_bytes linked_run(struct gf_site_key *key, enum gf_site_db db,
@@ -29,21 +34,44 @@ static struct gf_keyspace *linked_keyspace(struct gf_site_key *key, enum gf_site
 {
     struct gf_key_edit *edit = gf_container(key, struct gf_linked_key, key)->edit;
 
-    return gf_partition_keyspace(edit->partition, db_of(edit->cause.worker, db));
+    if (db == GF_SITE_DATA)
+        return gf_partition_keyspace(edit->partition, 0);
+    return edit->partition->databases[db_of(edit->cause.worker, db)];
 }
 
 struct gf_site_key *gf_linked_key_open(struct gf_linked_key *linked, struct gf_key_edit *edit)
 {
+    struct gf_worker *worker = edit->cause.worker;
+    const struct gf_destination *site = gf_hints_destination(worker, GF_SITE_INDEX);
+
     linked->edit = edit;
     linked->key = (struct gf_site_key){
         .name = edit->key,
         .hash = edit->hash,
         .now_ms = edit->cause.now_ms,
-        .site = gf_hints_destination(edit->cause.worker, GF_SITE_INDEX)->side,
+        .sequence = gf_survey_sequence(worker),
+        .site = site->side,
+        .version = site->version,
         .run = linked_run,
         .keyspace = linked_keyspace,
     };
     return &linked->key;
+}
+
+/* Options can keep a single node's log in a format from before that version. */
+uint8_t gf_linked_key_version_max(const struct gf_worker *worker)
+{
+    return worker->limits.stream_counts_trimmed &&
+                   gf_view_has_version(&worker->view, GF_RELEASE_SITE_VERSION)
+               ? GF_SITE_VERSION
+               : 1;
+}
+
+enum gf_site_races gf_linked_key_races(const struct gf_destination *site)
+{
+    if (site->allows_races)
+        return GF_SITE_ALLOWS_RACES;
+    return site->refuses_all_conditions ? GF_SITE_REFUSES_ALL : GF_SITE_REFUSES_SOME;
 }
 
 static struct gf_site_write write_of(const struct gf_exec *x)
@@ -120,7 +148,7 @@ static const char *key_refusal(struct view *view, uint32_t at)
                              .now_ms = x->now_ms,
                              .site = site->side,
                              .keyspace = view_keyspace};
-    return gf_site_refusal(&view->key, &write, site->allows_races) ?: arrival_refusal(x, at);
+    return gf_site_refusal(&view->key, &write, gf_linked_key_races(site)) ?: arrival_refusal(x, at);
 }
 
 bool gf_linked_key_refuses(const struct gf_worker *worker, struct gf_exec *x, bool has_hints)

@@ -4,6 +4,7 @@
 #include "modules/sites/sites.h"
 #include "shards/storage/hints/key_edit.h"
 
+struct gf_destination;
 struct gf_reply;
 
 struct gf_linked_key {
@@ -13,6 +14,11 @@ struct gf_linked_key {
 
 /* gf_linked_key_open - while a site is linked. The result lasts as long as `linked` and `edit`. */
 struct gf_site_key *gf_linked_key_open(struct gf_linked_key *linked, struct gf_key_edit *edit);
+
+/* gf_linked_key_version_max - the highest of modules/sites/ that all nodes of this site know. */
+uint8_t gf_linked_key_version_max(const struct gf_worker *worker);
+
+enum gf_site_races gf_linked_key_races(const struct gf_destination *site);
 
 /* gf_linked_key_refuses - answers the reason, if the other site could not merge this write.
  *

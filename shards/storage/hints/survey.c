@@ -17,13 +17,15 @@
 #define MAXMEMORY_PART 16u
 #define PUBLISH_PART 32        /* of the limit: a smaller change waits for the tick */
 #define PUBLISH_SIZE_MAX 8192u /* ... since keys are evicted for hints that the ledger misses */
+#define SEQUENCE_HIGH_MIN (1u << 21) /* go-fish 0.3.0 answers times, which are far lower */
 #define STUCK_NS UINT64_C(1500000000)
 
 /* The last sight of one destination's hints in one partition, which may be lent at a tick. */
 struct sight {
     uint64_t keys_count;
     uint64_t size;
-    uint64_t horizon_ms;
+    uint64_t horizon_ms; /* no hint is older */
+    uint64_t confirmed;  /* gf_survey_confirmed */
 };
 
 /* Through one partition. */
@@ -44,6 +46,7 @@ struct tally {
 };
 
 struct gf_survey {
+    uint64_t sequence;
     struct tally tallies[GF_DESTINATIONS_MAX];
     struct sight sights[][GF_DESTINATIONS_MAX]; /* by partition */
 };
@@ -115,7 +118,19 @@ static struct gf_survey *survey_of(struct gf_worker *worker)
     for (uint32_t i = 0; i < GF_DESTINATIONS_MAX; i++)
         survey->tallies[i] =
             (struct tally){.worker = worker, .index = i, .moved_ns = worker->core->now_ns};
+    survey->sequence = (gf_worker_seed(worker) >> (GF_SEQUENCE_BITS + 2) | SEQUENCE_HIGH_MIN)
+                       << GF_SEQUENCE_BITS;
     return worker->hints->survey = survey;
+}
+
+uint64_t gf_survey_sequence(struct gf_worker *worker)
+{
+    return survey_of(worker)->sequence;
+}
+
+uint64_t gf_survey_sequence_end(struct gf_worker *worker)
+{
+    return survey_of(worker)->sequence++;
 }
 
 void gf_survey_add(struct gf_worker *worker, struct gf_partition *partition, uint32_t index,
@@ -138,7 +153,7 @@ static uint64_t hint_since_ms(const struct tally *tally, const struct gf_object 
     struct gf_key_edit edit;
 
     if (tally->index == GF_SITE_INDEX)
-        return gf_site_unconfirmed_since_ms(hint);
+        return gf_site_unconfirmed_since(hint).time_ms;
     gf_key_edit_init(&edit, &(struct gf_edit_cause){.worker = tally->worker}, gf_object_key(hint));
     (void)gf_feed_hint_peek(&edit, tally->index, &record); /* else it has no age */
     gf_key_edit_deinit(&edit);
@@ -154,6 +169,12 @@ static bool hint_visit(void *context, struct gf_object *hint)
     sum->keys_count++;
     sum->size += gf_hint_memory(tally->worker, hint);
     sum->horizon_ms = since_ms < sum->horizon_ms ? since_ms : sum->horizon_ms;
+    if (tally->index == GF_SITE_INDEX) {
+        uint64_t since = gf_site_unconfirmed_since(hint).sequence;
+
+        sum->confirmed =
+            gf_sequences_are_related(since, sum->confirmed) ? gf_lesser(since, sum->confirmed) : 0;
+    }
     return true;
 }
 
@@ -165,10 +186,11 @@ static uint64_t partition_walk(struct tally *tally, uint16_t id, struct gf_keysp
     uint64_t before = walk->sum.keys_count;
 
     if (walk->cursor == 0)
-        walk->sum.horizon_ms = gf_core_now_ms(worker->core);
+        walk->sum = (struct sight){.horizon_ms = gf_core_now_ms(worker->core),
+                                   .confirmed = gf_survey_sequence(worker)};
     walk->cursor = gf_keyspace_scan_while(keyspace, walk->cursor, TICK_KEYS, 0, hint_visit, tally);
     if (walk->cursor == 0)
-        worker->hints->survey->sights[id][tally->index].horizon_ms = walk->sum.horizon_ms;
+        worker->hints->survey->sights[id][tally->index] = walk->sum;
     if (walk->cursor == 0 && walk->sum.keys_count > 0)
         worker->partitions[id]->hint_sizes[tally->index] =
             (int64_t)(walk->sum.size / walk->sum.keys_count * gf_keyspace_count(keyspace));
@@ -207,7 +229,8 @@ static const struct sight *sight_renew(const struct tally *tally, uint16_t id)
     if (!keyspace || *size < 0)
         *size = 0;
     if (!keyspace)
-        sight->horizon_ms = gf_hints_is_served(worker, id) ? gf_core_now_ms(worker->core) : 0;
+        *sight = (struct sight){
+            .horizon_ms = gf_hints_is_served(worker, id) ? gf_core_now_ms(worker->core) : 0};
     sight->keys_count = keyspace ? gf_keyspace_count(keyspace) : 0;
     sight->size = (uint64_t)*size;
     return sight;
@@ -284,9 +307,9 @@ void gf_survey_tick(struct gf_worker *worker)
     }
 }
 
-uint64_t gf_survey_horizon_ms(const struct gf_worker *worker, uint16_t partition, uint32_t index)
+uint64_t gf_survey_confirmed(const struct gf_worker *worker, uint16_t partition)
 {
     const struct gf_survey *survey = worker->hints->survey;
 
-    return survey ? survey->sights[partition][index].horizon_ms : 0;
+    return survey ? survey->sights[partition][GF_SITE_INDEX].confirmed : 0;
 }

@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define GF_SEQUENCE_BITS 40 /* that count */
+
 struct gf_key_edit;
 struct gf_partition;
 struct gf_worker;
@@ -33,5 +35,18 @@ uint32_t gf_survey_full(const struct gf_worker *worker);
 /* gf_survey_stuck - those that have been full for 1.5 s, without getting smaller. */
 uint32_t gf_survey_stuck(const struct gf_worker *worker);
 
-/* gf_survey_horizon_ms - a partition of this core has no hint from before this time; or 0. */
-uint64_t gf_survey_horizon_ms(const struct gf_worker *worker, uint16_t partition, uint32_t index);
+/* A core's *sequence* numbers the calls of SITE.WAIT, which must not depend on clocks. Its high
+ * bits are random, so that the numbers of another core or process are told apart.
+ *
+ * gf_survey_sequence - the current one. gf_survey_sequence_end - the same, and the next begins. */
+uint64_t gf_survey_sequence(struct gf_worker *worker);
+uint64_t gf_survey_sequence_end(struct gf_worker *worker);
+
+static inline bool gf_sequences_are_related(uint64_t a, uint64_t b)
+{
+    return a >> GF_SEQUENCE_BITS == b >> GF_SEQUENCE_BITS;
+}
+
+/* gf_survey_confirmed - the other site has all writes to a partition of this core from before this
+ * number of the core's sequence; or 0. */
+uint64_t gf_survey_confirmed(const struct gf_worker *worker, uint16_t partition);

@@ -106,12 +106,176 @@ Test(sites, a_set_takes_one_run_and_leaves_nothing)
     cr_expect_eq(site_digest(&a, GF_SITE_STAMPS) | site_digest(&b, GF_SITE_STAMPS), 0);
 }
 
-Test(sites, a_counter_that_overflows_wraps_at_both_sites)
+Test(sites, each_site_gets_half_of_what_a_counter_has_left)
 {
-    given("SET k 9223372036854775806");
-    run(&a, "INCR k");
+    given("SET k 9223372036854775797");
+    run(&a, "INCRBY k 5");
+    run(&b, "INCRBY k 5");
+    cr_expect(strstr(site_run(&a, "INCR k"), "overflow"));
+    both_answer("GET k", "$19\r\n9223372036854775807\r\n");
+}
+
+Test(sites, an_increment_does_not_wrap_a_value_that_it_has_not_seen)
+{
+    run(&a, "SET k 9223372036854775807");
     run(&b, "INCR k");
-    both_answer("GET k", "$20\r\n-9223372036854775808\r\n");
+    both_answer("GET k", "$19\r\n9223372036854775807\r\n");
+    cr_expect_gt(a.lost_count + b.lost_count, 0);
+}
+
+Test(sites, floats_add_up_and_a_sole_writer_keeps_its_digits)
+{
+    given("SET k 0.12345678901234567");
+    run(&a, "INCRBYFLOAT k 0.1");
+    both_answer("GET k", "$19\r\n0.22345678901234567\r\n");
+    run(&a, "INCRBYFLOAT n 0.1");
+    run(&b, "INCRBYFLOAT n 0.2");
+    both_answer("GET n", "$3\r\n0.3\r\n");
+    run(&a, "ZINCRBY z 1 m");
+    run(&b, "ZINCRBY z inf m");
+    both_answer("ZSCORE z m", "$3\r\ninf\r\n");
+}
+
+Test(sites, a_pop_removes_only_its_element)
+{
+    given("RPUSH k job job");
+    run(&b, "RPUSH k job b");
+    run(&a, "LPOP k");
+    run(&b, "LPOP k");
+    run(&a, "RPUSH k a");
+    run(&a, "LINSERT k AFTER job x");
+    both_answer("LRANGE k 0 -1",
+                "*5\r\n$3\r\njob\r\n$1\r\nx\r\n$3\r\njob\r\n$1\r\nb\r\n$1\r\na\r\n");
+    cr_expect_eq(a.lost_count + b.lost_count, 0);
+}
+
+Test(sites, many_inserts_at_one_place_keep_the_other_sites_push)
+{
+    given("RPUSH k first last");
+    run(&b, "RPUSH k b");
+    for (uint32_t i = 0; i < 200; i++)
+        (void)site_run(&a, i < 100 ? "LINSERT k BEFORE last %u" : "LINSERT k AFTER first %u", i);
+    both_answer("LLEN k", ":203\r\n");
+}
+
+Test(sites, a_long_text_takes_no_sum_of_floats)
+{
+    (void)site_run(&a, "SET k x%0999d", 0);
+    pass(1);
+    run(&b, "INCRBYFLOAT k 1.5");
+    site_send(&b, &a);
+    cr_expect(gf_bytes_is(gf_site_bytes(&a.events), "set "));
+    both_answer("STRLEN k", ":1000\r\n");
+}
+
+Test(sites, a_repeated_list_does_not_bring_back_what_was_popped)
+{
+    given("RPUSH l a b");
+    run(&a, "RENAME l k");
+    cr_assert_null(deliver().refusal);
+    site_settle(&a, &b);
+    run(&b, "LPOP k 2");
+    site_settle(&a, &b);
+    cr_assert_null(gf_site_merge(site_key(&b, KEY), gf_site_bytes(&message)).refusal);
+    both_answer("EXISTS k", ":0\r\n");
+}
+
+Test(sites, a_pop_of_a_replaced_list_takes_nothing_from_the_new_one)
+{
+    (void)exec_run(&a.exec, "RPUSH k old");
+    (void)exec_run(&b.exec, "RPUSH k old");
+    given("RPUSH l new");
+    run(&a, "RENAME l k");
+    run(&b, "LPOP k");
+    both_answer("LRANGE k 0 -1", "*1\r\n$3\r\nnew\r\n");
+}
+
+Test(sites, a_backlog_of_jobs_arrives_in_its_order)
+{
+    for (uint32_t i = 0; i < 1000; i++)
+        (void)site_run(&a, "RPUSH k %u", i);
+    cr_assert_null(deliver().refusal);
+    EXEC_EXPECT(&b.exec, "LLEN k", ":1000\r\n");
+    cr_expect_null(memmem(b.events.data, b.events.size, "linsert", strlen("linsert")));
+}
+
+Test(sites, filters_that_both_sites_have_grown_keep_all_items)
+{
+    for (uint32_t i = 0; i < 1000; i++)
+        (void)site_run(i % 2 ? &a : &b, "BF.ADD k %u", i);
+    site_settle(&a, &b);
+    for (uint32_t i = 0; i < 1000; i++)
+        cr_assert_str_eq(site_run(i % 2 ? &b : &a, "BF.EXISTS k %u", i), ":1\r\n");
+    cr_expect_eq(site_digest(&a, GF_SITE_DATA), site_digest(&b, GF_SITE_DATA));
+    run(&a, "BF.RESERVE l 0.1 10");
+    run(&b, "BF.RESERVE l 0.1 20");
+    both_answer("EXISTS l", ":1\r\n");
+    cr_expect_gt(a.lost_count + b.lost_count, 0);
+}
+
+Test(sites, a_small_change_of_a_large_value_sends_little)
+{
+    static const char *const lines[][2] = {
+        {"SETBIT k 8000000 1", "SETBIT k 5 1"},
+        {"SETBIT k 8000000 1", "SETRANGE k 5 x"},
+        {"BF.RESERVE k 0.01 500000", "BF.ADD k x"},
+        {"PFMERGE k dense", "PFADD k x"},
+    };
+
+    for (uint32_t i = 0; i < 3000; i++)
+        (void)site_run(&a, "PFADD dense %u", i);
+    for (size_t i = 0; i < GF_COUNT(lines); i++) {
+        given("DEL k");
+        given(lines[i][0]);
+        a.message_max = 0;
+        given(lines[i][1]);
+        cr_expect_lt(a.message_max, 300, "%s", lines[i][1]);
+        both_answer("EXISTS k", ":1\r\n");
+    }
+}
+
+Test(sites, a_long_trim_arrives_at_once_and_keeps_the_other_sites_member)
+{
+    for (uint32_t i = 0; i < 5000; i++)
+        (void)site_run(&a, "ZADD k %u %u", i, i);
+    given("ZADD k 0 0");
+    run(&b, "ZADD k 9999 new");
+    run(&a, "ZREMRANGEBYSCORE k 0 4998");
+    cr_assert_null(deliver().refusal);
+    EXEC_EXPECT(&b.exec, "ZCARD k", ":2\r\n");
+    both_answer("ZCARD k", ":2\r\n");
+}
+
+Test(sites, a_write_that_creates_a_key_leaves_the_other_sites_deadline)
+{
+    for (uint32_t turn = 0; turn < 2; turn++) {
+        run(&a, "HSET k user ann");
+        run(&a, "EXPIRE k 100");
+        run(&b, "HSET k seen 1");
+        both_answer("TTL k", ":100\r\n");
+        pass(200000); /* the second time, both remember an expiry */
+    }
+}
+
+Test(sites, a_late_expiry_does_not_end_a_new_key)
+{
+    given("SET k old EX 100");
+    pass(100000);
+    site_send(&a, &b);
+    site_send(&a, &b);
+    pass(100000);
+    run(&a, "HSET k f new");
+    site_send(&b, &a);
+    both_answer("TTL k", ":-1\r\n");
+}
+
+Test(sites, a_renewal_is_not_confirmed_before_it_is_stored)
+{
+    given("SET k old EX 100");
+    run(&a, "SET k new");
+    pass(200000);
+    cr_expect(deliver().is_early);
+    both_answer("GET k", "$3\r\nnew\r\n");
 }
 
 Test(sites, a_session_that_is_renewed_in_a_cut_lives)
@@ -288,17 +452,20 @@ Test(sites, one_field_in_a_million_sends_little)
     EXEC_EXPECT(&b.exec, "HLEN k", ":1\r\n");
 }
 
-Test(sites, a_large_value_is_copied_and_erased_in_steps)
+Test(sites, a_large_value_comes_in_parts_and_appears_whole)
 {
     fill(&a, true, 10000);
     cr_assert_null(gf_site_adopt(site_key(&a, KEY)));
+    for (uint32_t i = 0; i < 10; i++)
+        cr_assert(site_send(&a, &b));
+    EXEC_EXPECT(&b.exec, "EXISTS k", ":0\r\n");
     both_answer("HLEN k", ":10000\r\n");
     cr_expect_lt(a.message_max, 8000);
     run(&a, "DEL k");
     run(&b, "HSET k later 1");
     b.runs = 0;
-    cr_expect(deliver().is_unfinished);
-    cr_expect_lt(b.runs, 400);
+    cr_assert_null(deliver().refusal);
+    cr_expect_lt(b.runs, 10);
     both_answer("HLEN k", ":1\r\n");
 }
 
@@ -349,7 +516,7 @@ Test(sites, the_lag_of_a_busy_key_stays_short)
         cr_assert_null(deliver().refusal);
         run(&a, i < 3 ? "SET k 1" : "INCR k");
         cr_assert(gf_site_confirm(site_key(&a, KEY), gf_site_bytes(&receipt)));
-        cr_expect_eq(gf_site_unconfirmed_since_ms(gf_site_find(&a.key, GF_SITE_UNCONFIRMED)),
+        cr_expect_eq(gf_site_unconfirmed_since(gf_site_find(&a.key, GF_SITE_UNCONFIRMED)).time_ms,
                      read_ms);
     }
 }
@@ -370,7 +537,7 @@ Test(sites, odd_messages_are_refused)
     cr_expect(strstr(gf_site_merge(&a.key, gf_site_bytes(&message)).refusal, "other site"));
     message.size--;
     cr_expect(strstr(gf_site_merge(&b.key, gf_site_bytes(&message)).refusal, "malformed"));
-    cr_expect(strstr(gf_site_merge(&b.key, GF_BYTES("\2")).refusal, "format"));
+    cr_expect(strstr(gf_site_merge(&b.key, GF_BYTES("\3")).refusal, "format"));
     cr_expect_eq(b.runs, 0);
 }
 
@@ -397,13 +564,37 @@ Test(sites, races_need_the_option)
         "JSON.ARRPOP k",
     };
 
-    a.allows_races = false;
+    a.races = GF_SITE_REFUSES_SOME;
     for (size_t i = 0; i < GF_COUNT(lines); i++) {
         cr_expect(strstr(site_run(&a, "%s", lines[i]), "ALLOW-RACES"), "%s", lines[i]);
         cr_expect_null(strstr(site_run(&b, "%s", lines[i]), "ALLOW-RACES"), "%s", lines[i]);
     }
     run(&a, "SET k NX XX");
     run(&a, "HSETEX h FIELDS 1 NX EX");
+}
+
+Test(sites, a_new_link_refuses_further_races)
+{
+    static const char *const lines[] = {
+        "SET k v XX",
+        "MSETEX 1 k v XX",
+        "ZADD z NX 1 a",
+        "GEOADD z CH XX 1 2 a",
+        "COPY k l",
+        "SMOVE s t a",
+        "HSETEX h FXX FIELDS 1 f v",
+        "JSON.SET j $ 1 XX",
+    };
+
+    a.races = GF_SITE_REFUSES_ALL;
+    b.races = GF_SITE_REFUSES_SOME;
+    for (size_t i = 0; i < GF_COUNT(lines); i++) {
+        cr_expect(strstr(site_run(&a, "%s", lines[i]), "ALLOW-RACES"), "%s", lines[i]);
+        cr_expect_null(strstr(site_run(&b, "%s", lines[i]), "ALLOW-RACES"), "%s", lines[i]);
+    }
+    run(&a, "SET k XX");
+    run(&a, "ZADD z GT 1 NX");
+    run(&a, "COPY k l REPLACE");
 }
 
 Test(sites, what_cannot_be_merged_is_refused)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "modules/sites/hint.h"
+#include "modules/sites/order.h"
 #include "sim/sites/run.h"
 #include "support/seeds.h"
 
@@ -106,10 +107,11 @@ static void packet_arrive(struct packet *packet)
         packet->is_merged = chance(30);
     } else {
         merged = gf_site_merge(key, gf_site_bytes(&packet->message));
-        check(!merged.refusal || merged.is_unfinished, merged.refusal);
+        check(!merged.refusal || merged.is_early, merged.refusal);
         packet->is_used = chance(85);
         packet->is_merged = !merged.refusal;
     }
+    check(!run.episode->holds || run.episode->holds(&run), "a reader sees what it must not");
     packet_delay(packet);
 }
 
@@ -138,6 +140,8 @@ static void run_begin(void)
 
     run.mix = sites_below(&run, UINT32_MAX);
     run.serial = 0;
+    run.sites[0].key.version = run.sites[1].key.version =
+        run.episode->is_updated && chance(30) ? 1 : GF_SITE_VERSION;
     site_fixture_reset(&run.alone, START_MS);
     site_fixture_reset(&run.sites[0], START_MS);
     site_fixture_reset(&run.sites[1], START_MS - SKEW_MS + skew_ms);
@@ -158,10 +162,14 @@ static void values_check(void)
     uint32_t first = sites_below(&run, 2);
     uint64_t digest;
 
+    if (run.traces)
+        printf("the network heals, from site %u\n", first);
     site_settle(&run.sites[first], &run.sites[!first]);
     digest = site_digest(&run.sites[0], GF_SITE_DATA);
     check(digest == site_digest(&run.sites[1], GF_SITE_DATA), "the sites differ");
     check(!run.episode->is_exact || digest == site_digest(&run.alone, GF_SITE_DATA),
+          "the sites agree on a wrong value");
+    check(!run.episode->ends_well || run.episode->ends_well(&run),
           "the sites agree on a wrong value");
 }
 
@@ -176,6 +184,8 @@ static void run_storm(void)
         for (uint8_t site = 0; site < 2; site++) {
             if (run.episode->has_one_clock)
                 time_pass(1);
+            if (chance(3))
+                run.sites[site].key.version = GF_SITE_VERSION;
             if (chance(write_percent))
                 run.episode->write(&run, site);
             is_up[site] ^= chance(8);
@@ -211,10 +221,17 @@ static void stamps_check(struct gf_site_key *key)
         gf_site_hint_find(&hint, id, false, &cell);
         check(!cell.has_record ||
                   (id.size > 0 && gf_site_cell_has_sums(&cell) &&
-                   gf_site_get(gf_site_find(key, GF_SITE_DATA), id, cell.text, &cell.base)),
+                   gf_site_get(key, gf_site_find(key, GF_SITE_DATA), id, cell.text, &cell.base)),
               "a stamp is never forgotten");
     }
     gf_buf_deinit(&ids);
+}
+
+static void order_check(struct gf_site_key *key)
+{
+    check(gf_site_order_length(gf_site_find(key, GF_SITE_ORDER)) ==
+              gf_site_order_length(gf_site_find(key, GF_SITE_DATA)),
+          "positions are never forgotten");
 }
 
 static void run_calm(void)
@@ -235,6 +252,9 @@ static void run_calm(void)
 
         while (gf_loader_left(&keys) > 0)
             stamps_check(site_key(&run.sites[i], gf_load_bytes(&keys)));
+        for (keys = site_names(&run.sites[i], GF_SITE_ORDER, &names); gf_loader_left(&keys) > 0;)
+            order_check(site_key(&run.sites[i], gf_load_bytes(&keys)));
+        check(site_digest(&run.sites[i], GF_SITE_DRAFT) == 0, "a draft is never forgotten");
     }
 }
 

@@ -17,9 +17,13 @@ struct sites_run {
 struct sites_episode {
     const char *name;
     void (*write)(struct sites_run *run, uint8_t site); /* a client's step */
-    bool is_exact;                                      /* both sites must end as `alone` does */
+    /* What must hold after each step of the network, and once it has healed. Each may be NULL. */
+    bool (*holds)(struct sites_run *run);
+    bool (*ends_well)(struct sites_run *run);
+    bool is_exact; /* both sites must end as `alone` does */
     bool has_one_clock;
     bool has_first_copy; /* site 0 has data from before the link */
+    bool is_updated;     /* both may begin with version 1 */
 };
 
 /* The last one has no name. */

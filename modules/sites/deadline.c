@@ -1,0 +1,78 @@
+/* See deadline.h. */
+#include "modules/sites/deadline.h"
+
+/* Just above the deadline of the old value, so that every other one wins. A forgotten stamp is
+ * below the floor that has ended the value. */
+static uint64_t removal_stamp(const struct gf_site_hint *hint, uint64_t stamp)
+{
+    const struct gf_site_head *head = &hint->head;
+    uint64_t known = head->deadline_stamp > GF_STAMP_OLD ? head->deadline_stamp : head->floor;
+
+    return known != GF_STAMP_NEVER && known < stamp ? gf_stamp_after(known, hint->key->site)
+                                                    : stamp;
+}
+
+/* Version 1 knows no rule for a deadline that the new key's site has forgotten. */
+void gf_site_deadline_follow(struct gf_site_hint *hint, const struct gf_site_write *write,
+                             uint64_t stamp)
+{
+    bool is_new = write->kind == GF_SITE_NONE;
+
+    if (write->sets_deadline || hint->head.deadline_ms != write->deadline_ms ||
+        (is_new && hint->key->version == 1))
+        gf_site_hint_stamp_deadline(hint, stamp);
+    else if (is_new && hint->known_deadline_ms != 0)
+        gf_site_hint_stamp_deadline(hint, removal_stamp(hint, stamp));
+}
+
+/* The sender has known the deadline of a value that is gone, and has forgotten both. */
+static bool key_is_made_anew(const struct gf_site_head *head, const struct gf_site_message *message)
+{
+    return !head->sends_deadline && message->deadline_ms == 0 &&
+           message->live_top > head->deadline_stamp;
+}
+
+void gf_site_deadline_merge(struct gf_site_hint *hint, const struct gf_site_message *message,
+                            bool had_value)
+{
+    struct gf_site_head *head = &hint->head;
+    bool yields = hint->key->site == 1 && head->deadline_stamp == GF_STAMP_OLD &&
+                  message->deadline_stamp == GF_STAMP_OLD;
+
+    /* The other site may forget this stamp before it hears of the expiry. */
+    if (message->deadline_stamp >= head->cause.expired_stamp)
+        head->cause.expired_stamp = GF_STAMP_NEVER;
+    /* This site may have forgotten a deadline that is over, and have made the key anew. */
+    if ((message->deadline_stamp > head->deadline_stamp || yields) && !message->is_deadline_over) {
+        head->deadline_ms = message->deadline_ms;
+        head->deadline_stamp = message->deadline_stamp;
+        head->sends_deadline = false;
+    } else if (message->deadline_stamp == head->deadline_stamp &&
+               message->deadline_ms == head->deadline_ms) {
+        head->sends_deadline = false;
+    } else if (!had_value && key_is_made_anew(head, message)) {
+        head->deadline_ms = 0;
+    }
+}
+
+void gf_site_deadline_apply(struct gf_site_hint *hint, const struct gf_site_message *message)
+{
+    struct gf_site_key *key = hint->key;
+    const struct gf_object *object = gf_site_find_key(key, GF_SITE_DATA);
+    uint64_t deadline_ms = hint->head.deadline_ms;
+    char text[GF_I64_TEXT_MAX];
+
+    /* The sender may have forgotten it, with its own copy of the value. */
+    if (object && deadline_ms != message->deadline_ms && message->version > 1)
+        hint->head.sends_deadline = true;
+    if (!object || gf_object_expire_ms(object) == deadline_ms)
+        return;
+    if (deadline_ms == 0) {
+        gf_site_run_plain(key, GF_SITE_DATA, "PERSIST");
+    } else if (deadline_ms > key->now_ms) {
+        (void)GF_SITE_RUN(key, GF_SITE_DATA, "PEXPIREAT", gf_bytes_of_u64(text, deadline_ms));
+    } else {
+        gf_site_run_plain(key, GF_SITE_DATA, "DEL");
+        gf_site_hint_expire(hint);
+    }
+}

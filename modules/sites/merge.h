@@ -1,0 +1,42 @@
+/* One message on its way into a key: what merge.c and replace.c share. */
+#pragma once
+
+#include "modules/sites/message.h"
+#include "modules/sites/sites.h"
+
+#define GF_SITE_NO_ROOM "this site cannot store the value"
+
+struct gf_site_merge {
+    struct gf_site_key *key;
+    struct gf_site_hint hint;
+    struct gf_site_message message;
+    /* The whole value is erased, but its DEL is put off: a SET over a SET is one event. */
+    bool is_erased;
+    bool has_new_ground; /* the message has brought one, with all of its marks */
+    /* The cells that outlast the erased value: each is 1 if it is unconfirmed or else 0, and then
+     * as in a message. They are merged after the message's own. */
+    struct gf_buf survivors;
+    uint64_t last_write; /* the latest stamp of what arrives, or is unconfirmed here */
+    struct gf_site_merged result;
+};
+
+static inline const struct gf_object *gf_site_merge_value(struct gf_site_merge *merge)
+{
+    return merge->is_erased ? NULL : gf_site_find(merge->key, GF_SITE_DATA);
+}
+
+/* A client of this site has replaced the value, and the other site has not confirmed that. */
+static inline bool gf_site_replacement_is_unconfirmed(const struct gf_site_head *head)
+{
+    return head->phase == GF_SITE_SEND_FLOOR && head->cause.expired_ms == 0;
+}
+
+/* gf_site_replace - all that the message's floor and its part of a value ask for. Returns true if
+ * its cells have gone into the draft, and are not to be merged. */
+bool gf_site_replace(struct gf_site_merge *merge);
+
+/* gf_site_replace_ground - erases the value, but for its marks. */
+void gf_site_replace_ground(struct gf_site_merge *merge);
+
+/* gf_site_replace_delete - runs the DEL that was put off. */
+void gf_site_replace_delete(struct gf_site_merge *merge);

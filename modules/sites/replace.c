@@ -1,0 +1,190 @@
+/* Replaces a value by the other site's, in one step.
+ *
+ * A value of several parts grows in GF_SITE_DRAFT, while clients go on with the old one. When the
+ * sender says that all parts have come, the draft takes its place. Cells that are later than the
+ * floor survive either way: they are taken out of the old value, and merged into the new one.
+ *
+ * A long transfer can outlast their stamps. So the sender gives back all that it has merged
+ * meanwhile, with the end of the value.
+ */
+#include "modules/sites/merge.h"
+
+#define SCAN_CELLS 256u
+
+void gf_site_replace_delete(struct gf_site_merge *merge)
+{
+    if (merge->is_erased)
+        gf_site_run_plain(merge->key, GF_SITE_DATA, "DEL");
+    merge->is_erased = false;
+}
+
+/* ---- survivors ---- */
+
+static void cell_sift(struct gf_site_merge *merge, enum gf_site_db db, struct gf_bytes id,
+                      uint64_t floor)
+{
+    uint8_t site = merge->key->site;
+    struct gf_site_cell cell;
+    uint64_t own;
+    bool was_live;
+
+    gf_site_hint_load(&merge->hint, gf_site_merge_value(merge), id, &cell);
+    if (!cell.has_record || cell.is_unconfirmed != (db == GF_SITE_UNCONFIRMED))
+        return;
+    own = gf_site_cell_own(&cell, site);
+    was_live = gf_site_cell_is_live(&cell);
+    (void)gf_site_cell_erase(&cell, floor);
+    merge->result.lost_count +=
+        cell.is_unconfirmed && was_live && gf_site_cell_own(&cell, site) < own;
+    if (gf_site_cell_newest(&cell) == GF_STAMP_NEVER)
+        return;
+    gf_site_put_u64(&merge->survivors, cell.is_unconfirmed);
+    gf_site_message_add(&merge->survivors, GF_SITE_VERSION, merge->key, &cell);
+}
+
+static void records_sift(struct gf_site_merge *merge, enum gf_site_db db, uint64_t floor,
+                         bool only_marks)
+{
+    struct gf_buf ids = {0};
+    uint64_t cursor = 0;
+
+    do {
+        ids.size = 0;
+        cursor = gf_site_scan(gf_site_find(merge->key, db), cursor, SCAN_CELLS, &ids);
+        for (struct gf_loader rest = gf_site_loader(gf_site_bytes(&ids));
+             gf_loader_left(&rest) > 0;) {
+            struct gf_bytes id = gf_site_id_name(gf_load_bytes(&rest));
+
+            if (id.size > 0 && !(only_marks && gf_site_id_kind(id) <= GF_SITE_WHOLE))
+                cell_sift(merge, db, id, floor);
+        }
+    } while (cursor != 0);
+    gf_buf_deinit(&ids);
+}
+
+static void value_erase(struct gf_site_merge *merge, uint64_t floor, bool only_marks)
+{
+    struct gf_site_hint *hint = &merge->hint;
+
+    gf_site_hint_flush(hint);
+    if (hint->head.top >= floor) {
+        records_sift(merge, GF_SITE_UNCONFIRMED, floor, only_marks);
+        records_sift(merge, GF_SITE_STAMPS, floor, only_marks);
+    } else if (merge->message.cause.expired_ms == 0) {
+        merge->result.lost_count += gf_site_hint_has_records(hint, GF_SITE_UNCONFIRMED);
+    }
+    merge->is_erased = gf_site_find_key(merge->key, GF_SITE_DATA) != NULL;
+    gf_site_hint_clear(hint);
+}
+
+void gf_site_replace_ground(struct gf_site_merge *merge)
+{
+    value_erase(merge, merge->hint.head.floor, true);
+}
+
+/* ---- the draft ---- */
+
+static void draft_begin(struct gf_site_merge *merge, uint64_t floor)
+{
+    struct gf_site_head *head = &merge->hint.head;
+
+    if (head->draft_floor != floor && gf_site_find(merge->key, GF_SITE_DRAFT))
+        gf_site_run_plain(merge->key, GF_SITE_DRAFT, "DEL");
+    head->draft_floor = floor;
+}
+
+/* It takes only the bases. Whatever has a stamp above the floor comes again, as a change. */
+static void draft_fill(struct gf_site_merge *merge)
+{
+    struct gf_site_message *message = &merge->message;
+    struct gf_site_cell cell;
+
+    while (!merge->result.refusal &&
+           gf_site_message_next(&message->cells, message->version, &cell)) {
+        const struct gf_object *draft = gf_site_find(merge->key, GF_SITE_DRAFT);
+
+        if (cell.has_base && gf_site_kind_is_collection(gf_site_id_kind(cell.id)) &&
+            (!draft || gf_site_fits(draft, cell.id)) &&
+            !gf_site_set_in(merge->key, GF_SITE_DRAFT, cell.id, cell.base))
+            merge->result.refusal = GF_SITE_NO_ROOM;
+    }
+}
+
+/* With the draft, if that is of this floor. If the log has no memory for it, the draft stays for
+ * the next attempt. */
+static void value_swap(struct gf_site_merge *merge, uint64_t floor)
+{
+    struct gf_site_head *head = &merge->hint.head;
+
+    value_erase(merge, floor, false);
+    if (head->draft_floor == floor && gf_site_find(merge->key, GF_SITE_DRAFT)) {
+        gf_site_replace_delete(merge);
+        if (!gf_site_reply_is_ok(GF_SITE_RUN(merge->key, GF_SITE_DRAFT, "MOVE", GF_BYTES("0")))) {
+            merge->result.refusal = GF_SITE_NO_ROOM;
+            return;
+        }
+    }
+    if (floor > GF_STAMP_OLD)
+        gf_site_hint_set_floor(&merge->hint, floor);
+    head->draft_floor = GF_STAMP_NEVER;
+}
+
+/* ---- the floor ---- */
+
+/* The key has expired at the other site, which did not know of this site's later deadline. */
+static bool value_is_renewed(struct gf_site_merge *merge)
+{
+    const struct gf_site_cause *cause = &merge->message.cause;
+    const struct gf_site_head *head = &merge->hint.head;
+
+    return cause->expired_ms != 0 && head->draft_floor <= GF_STAMP_OLD &&
+           gf_site_merge_value(merge) &&
+           (head->deadline_ms == 0 || head->deadline_ms > cause->expired_ms) &&
+           head->deadline_stamp >= cause->expired_stamp && head->floor >= cause->deleted_stamp;
+}
+
+static void floor_merge(struct gf_site_merge *merge)
+{
+    struct gf_site_head *head = &merge->hint.head;
+    uint64_t floor = merge->message.floor;
+    bool is_conflict =
+        gf_site_replacement_is_unconfirmed(head) && merge->message.cause.expired_ms == 0;
+
+    if (floor > head->cause.deleted_stamp)
+        head->cause.deleted_stamp = GF_STAMP_NEVER;
+    if (floor > head->floor && floor >= head->draft_floor && value_is_renewed(merge)) {
+        /* Just above the expiry, so that the other site's later writes stay. */
+        gf_site_hint_set_floor(&merge->hint, gf_stamp_after(floor, merge->key->site));
+        head->renewed_step = head->step;
+        return;
+    }
+    merge->result.lost_count += is_conflict;
+    if (floor <= head->floor || floor < head->draft_floor)
+        return;
+    if (merge->message.part == GF_SITE_PART_FIRST)
+        draft_begin(merge, floor);
+    else
+        value_swap(merge, floor);
+}
+
+/* A first copy erases nothing, so it has a draft only if the key is new here. */
+bool gf_site_replace(struct gf_site_merge *merge)
+{
+    const struct gf_site_message *message = &merge->message;
+    const struct gf_site_head *head = &merge->hint.head;
+
+    if (message->floor != GF_STAMP_NEVER)
+        floor_merge(merge);
+    else if (message->part == GF_SITE_PART_FIRST && message->part_floor == GF_STAMP_OLD &&
+             merge->hint.is_new && !gf_site_merge_value(merge))
+        draft_begin(merge, GF_STAMP_OLD);
+    if (merge->result.refusal || message->part == GF_SITE_PART_NONE ||
+        head->draft_floor == GF_STAMP_NEVER || head->draft_floor != message->part_floor)
+        return false;
+    if (message->part == GF_SITE_PART_ALL || message->part == GF_SITE_PART_END) {
+        value_swap(merge, head->draft_floor);
+        return false;
+    }
+    draft_fill(merge);
+    return true;
+}
