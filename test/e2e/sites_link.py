@@ -294,7 +294,7 @@ class Settings(SitesCase):
         east, west = self.pair()
         self.assertEqual([shown(name) for name in (b"prefixes", b"port", b"version")], [[b"s:"], west.gateway.address[1], 2])
         self.assertTrue(eventually(lambda: shown(b"state") == b"up", 30))
-        west.leader().kill()
+        west.gateway.close()
         self.assertTrue(eventually(lambda: shown(b"state") == b"failing" and shown(b"error"), 30))
         east.ask("SITE.UNLINK")
         self.assertEqual(east.ask("SITE.LIST"), [])

@@ -131,7 +131,8 @@ static void version_raise(struct carrier *c)
 {
     const struct gf_destination *site = gf_hints_destination(c->courier->worker, GF_SITE_INDEX);
 
-    if (!site || site->version > 1 || c->own.of[GF_FACT_VERSION] == 1 || c->other_version == 1)
+    if (!site || site->version > 1 || !is_steward(c->courier->worker) ||
+        c->own.of[GF_FACT_VERSION] == 1 || c->other_version == 1)
         return;
     gf_courier_add(c->courier, GF_WORDS(GF_BYTES("SITE._RAISE"), c->link));
     if (gf_bytes_equal(gf_courier_run(c->courier), GF_BYTES("+OK\r\n")))
@@ -145,13 +146,8 @@ static bool contact_renew(struct carrier *c)
     if (c->deadline_ms != 0 && c->dialog.outbound.state == GF_OUTBOUND_OPEN &&
         worker->core->now_ns < c->contact_ns + GF_SECOND_NS)
         return true;
-    if (!contact_make(c))
-        return false;
-    if (!is_steward(worker))
-        return true;
-    version_raise(c);
     /* An idle site beats too, or a copy that is started beside it could take its place. */
-    return own_beat_raise(c);
+    return contact_make(c) && (!is_steward(worker) || own_beat_raise(c));
 }
 
 static void contact_miss(struct carrier *c)
@@ -359,6 +355,7 @@ static void round_run(struct carrier *c)
     else if (has_overflowed || c->dialog.outbound.state != GF_OUTBOUND_OPEN)
         gf_pickup_shrink(&c->pickup, 4);
     copy_advance(c);
+    version_raise(c);
     c->courier->has_had_contact = true;
     c->courier->is_copying = !c->own.of[GF_FACT_IS_COPIED];
     gf_courier_end_round(c->courier, load);
