@@ -83,8 +83,10 @@ static void page_in_fetched(struct gf_fetch *fetch)
 
 struct gf_page_in gf_slice_page_in(struct gf_worker *worker, struct gf_slice *slice)
 {
-    return (struct gf_page_in){
-        .worker = worker, .slice = slice, .share = &slice->page_ins, .fetch.done = page_in_fetched};
+    return (struct gf_page_in){.worker = worker,
+                               .slice = slice,
+                               .share = slice ? &slice->page_ins : NULL,
+                               .fetch.done = page_in_fetched};
 }
 
 /* ---- long jobs ------------------------------------------------------------------------------- */

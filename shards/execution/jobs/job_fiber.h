@@ -20,7 +20,7 @@ void gf_slice_go_on(struct gf_slice *slice);
 /* gf_slice_wake - never within this call. Also from any fiber. */
 void gf_slice_wake(struct gf_slice *slice);
 
-/* gf_slice_page_in - an empty page-in, whose fetch wakes the job. */
+/* gf_slice_page_in - an empty page-in, whose fetch wakes the job. Without a job it cannot step. */
 struct gf_page_in gf_slice_page_in(struct gf_worker *worker, struct gf_slice *slice);
 
 /* gf_slice_set_long - others should expect to wait for it. */
