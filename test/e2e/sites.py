@@ -274,7 +274,7 @@ class Refused(Linked):
         with self.east.client() as client:
             client.call("SELECT", 1)
             self.refuses(client, ("MOVE", "s:x", 0), "a stream")
-            self.refuses(client, ("COPY", "s:x", "s:y", "DB", 0), "a stream")
+            self.refuses(client, ("COPY", "s:x", "s:y", "DB", 0, "REPLACE"), "a stream")
             self.refuses(client, ("FLUSHALL",), "link")
             self.refuses(client, ("EVAL", "redis.call('SELECT', 0) return redis.call('FLUSHDB')", 0), "link")
             self.assertIn("link", str(client.pipeline([("MULTI",), ("SELECT", 0), ("FLUSHDB",), ("EXEC",)])))

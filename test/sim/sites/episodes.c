@@ -47,6 +47,17 @@ static void write_counters(struct sites_run *run, uint8_t site)
     (void)play(run, site, PICK(run, lines));
 }
 
+/* These floats round differently in another order. */
+static void write_floats(struct sites_run *run, uint8_t site)
+{
+    static const char *const lines[] = {
+        "INCRBYFLOAT f 0.#", "INCRBYFLOAT f -#.7", "SET f #.#",        "HINCRBYFLOAT h ? -#.1",
+        "HSET h ? 0.#",      "ZINCRBY z 0.# ?",    "ZINCRBY z -#.3 ?", "ZADD z 0.# ?",
+    };
+
+    (void)play(run, site, PICK(run, lines));
+}
+
 /* These floats add up exactly. */
 static void write_additions(struct sites_run *run, uint8_t site)
 {
@@ -72,7 +83,9 @@ static void write_deadlines(struct sites_run *run, uint8_t site)
         (void)play(run, 1, run->mix & 1 ? "HSET s? seen 1" : "INCR s?");
         return;
     }
-    for (char line[40], name = 'a'; name <= 'd'; name++) {
+    for (int name = 'a'; name <= 'd'; name++) {
+        char line[40];
+
         (void)snprintf(line, sizeof(line), run->mix & 1 ? "HSET s%c user !" : "INCR s%c", name);
         (void)play(run, 0, line);
         (void)snprintf(line, sizeof(line), "EXPIRE s%c 100000 NX", name);
@@ -272,6 +285,7 @@ static void write_any(struct sites_run *run, uint8_t site)
 const struct sites_episode sites_episodes[] = {
     {.name = "counters", .write = write_counters, .is_exact = true, .has_first_copy = true},
     {.name = "additions", .write = write_additions, .is_exact = true},
+    {.name = "floats", .write = write_floats},
     {.name = "queue", .write = write_queue, .ends_well = queue_is_whole},
     {.name = "whole", .write = write_whole, .holds = value_is_whole},
     {.name = "deadlines", .write = write_deadlines, .is_exact = true, .has_one_clock = true},
