@@ -26,6 +26,7 @@
 #define EXCUSED_PART 16 /* of maxmemory */
 #define COLD_EXCUSED_PART 13   /* ... where each read may need a stack of its own */
 #define WRITES_EXCUSED_PART 22 /* ... to which it may grow while writes come */
+#define QUIET_PART 128         /* ... and by which the accounts may drift while none come */
 #define QUEUED_PART 32         /* of maxmemory */
 #define COPIED_PART 128        /* the same */
 #define DELIVERY_PART 256      /* the same: with so many copies queued, couriers do not rest */
@@ -230,8 +231,15 @@ static int64_t debt_pay(struct gf_debt *debt, int64_t size, int64_t *funds, bool
     return debt->unpaid_size = size - debt->paid_size;
 }
 
+bool gf_ledger_is_quiet(const struct gf_worker *worker)
+{
+    return worker->core->now_ns >= worker->maxmemory.ledger.written_ns + WRITES_NS;
+}
+
 /* All but the data and its holes counts as passing here: pools, stacks and the allocator's pages
- * grow with reads, too. A value that comes from disk passes until another one has gone there. */
+ * grow with reads, too. A value that comes from disk passes until another one has gone there.
+ * Reads also move the data and its holes a little. A long request takes its size off the excuse
+ * while it arrives, or its copies would come on top. */
 int64_t gf_ledger_excused_size(struct gf_worker *worker, int64_t room, bool is_paid)
 {
     struct gf_ledger *ledger = &worker->maxmemory.ledger;
@@ -242,18 +250,23 @@ int64_t gf_ledger_excused_size(struct gf_worker *worker, int64_t room, bool is_p
     int64_t passing = -room - gf_server_memory_of(server, GF_MEMORY_DATA) - gf_usage_holes(server) -
                       NODE_SUM(worker, file_live_size);
     int64_t queued = debt_pay(&ledger->queued, queued_size(worker), &paid, is_paid);
-    int64_t size_max = excused_size_max(worker);
+    int64_t requests = gf_passing_requests_size(worker);
+    int64_t size_max = gf_at_least(excused_size_max(worker) - requests, 0);
+    int64_t drift = 0;
 
-    if (written != ledger->seen_written_size)
+    if (written != ledger->seen_written_size || requests > 0)
         ledger->written_ns = worker->core->now_ns;
     ledger->seen_written_size = written;
     /* The rest of the excuse is for readers. Beside writes, it would add to what those
      * overshoot. */
-    if (worker->core->now_ns < ledger->written_ns + WRITES_NS)
+    if (!gf_ledger_is_quiet(worker))
         size_max =
             gf_at_most(size_max, gf_at_least(ledger->excused_size, limit / WRITES_EXCUSED_PART));
+    else if (!is_paid)
+        drift = limit / QUIET_PART;
     passing = debt_pay(&ledger->passing, passing, &paid, is_paid);
-    ledger->excused_size = gf_at_most(passing + gf_at_most(queued, limit / QUEUED_PART), size_max);
+    ledger->excused_size =
+        gf_at_most(passing + gf_at_most(queued, limit / QUEUED_PART) + drift, size_max);
     return ledger->excused_size + gf_passing_size(worker);
 }
 

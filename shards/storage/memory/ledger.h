@@ -36,7 +36,7 @@ struct gf_ledger {
     uint64_t seen_written_size;      /* of the node, at the last gf_ledger_excused_size */
     struct gf_debt passing, queued;  /* the same */
     int64_t excused_size;            /* the same, without the budget of passing.h */
-    uint64_t written_ns;             /* when seen_written_size last changed */
+    uint64_t written_ns;             /* when seen_written_size last changed, or a long request came */
 };
 
 /* Of the node. */
@@ -67,6 +67,9 @@ uint64_t gf_ledger_written_size(const struct gf_worker *worker);
  * is_paid    all that is held now is to count
  */
 int64_t gf_ledger_excused_size(struct gf_worker *worker, int64_t room, bool is_paid);
+
+/* gf_ledger_is_quiet - by the last look, no write has come for a moment. */
+bool gf_ledger_is_quiet(const struct gf_worker *worker);
 
 /* gf_ledger_is_overdrawn - at the last look, so much was passing that little more is excused. */
 bool gf_ledger_is_overdrawn(const struct gf_worker *worker);

@@ -23,7 +23,8 @@
 #define COMMAND_STEPS 8     /* that a write takes to make room, unless it is urgent */
 #define COMMAND_NS 200000u  /* ... and for no longer than this in any case */
 #define MEASURE_NS 2000000u /* between two looks at what is resident; one takes 10 us */
-#define EXPECTED_FADES 4    /* large requests are expected less at each tick: by 1/4 */
+#define ARRIVING_FADES 4    /* a request that is no longer heard of counts 1/4 less at each tick */
+#define EXPECTED_FADES 32   /* ... and those that have come, 1/32: more may follow within seconds */
 #define LOG_COPIES 2        /* of a value on its way to the disk: in an entry, in a batch */
 #define EXCESS_STEP 1024    /* bytes by which each step of eviction lowers the excess */
 #define SPILL_STEP 16384    /* bytes of a full file of cold values that are evicted at once */
@@ -81,12 +82,12 @@ static int64_t stored_copies(const struct gf_worker *worker)
 }
 
 /* Bytes that the large requests which are arriving will take: for the growth of the buffer, the
- * copy on its way to another core, the value, the log. */
+ * copy on its way to another core, the value, the log. Between writes, readers may use them. */
 static int64_t node_expected(const struct gf_worker *worker)
 {
     int64_t copies = (worker->core->count > 1 ? 3 : 1) + stored_copies(worker);
 
-    if (!may_evict(worker))
+    if (!may_evict(worker) || gf_ledger_is_quiet(worker))
         return 0;
     return gf_at_most(copies * worker->maxmemory.expected,
                       gf_usage_limit(worker) / RESERVE_PART_MAX);
@@ -679,9 +680,9 @@ void gf_maxmemory_arrived(struct gf_worker *worker, size_t size)
     gf_maxmemory_expect(worker, (size_t)gf_at_most((int64_t)size, 2 * before));
 }
 
-static int64_t faded(int64_t size)
+static int64_t faded(int64_t size, int64_t part)
 {
-    return size - size / EXPECTED_FADES;
+    return size - size / part;
 }
 
 /* A node that has refused a write goes on saying so while it is full, also if no client tries. */
@@ -705,10 +706,10 @@ void gf_maxmemory_tick(struct gf_worker *worker)
     memory->waits = memory->waits << 1 | makes_wait(worker);
     relief_adjust(worker);
     gf_shortage_look(worker);
-    memory->expected = faded(memory->expected);
-    memory->arrived = faded(memory->arrived);
+    memory->expected = faded(memory->expected, EXPECTED_FADES);
+    memory->arrived = faded(memory->arrived, EXPECTED_FADES);
     if (gf_usage_outsize(worker->server) == 0)
-        memory->arriving = faded(memory->arriving); /* its client may have left */
+        memory->arriving = faded(memory->arriving, ARRIVING_FADES); /* its client may have left */
     memory->measured_ns = 0;
     worker->pressure.spent = false; /* others may have something to evict again */
     gf_maxmemory_check(worker);

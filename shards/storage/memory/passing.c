@@ -63,6 +63,15 @@ int64_t gf_passing_size(const struct gf_worker *worker)
     return view.size - view.requests_size;
 }
 
+int64_t gf_passing_requests_size(const struct gf_worker *worker)
+{
+    int64_t size = 0;
+
+    for (uint16_t core = 0; core < worker->server->cores_count; core++)
+        size += gf_figure_load(&worker->server->workers[core].maxmemory.passing.requests_size);
+    return size;
+}
+
 void gf_passing_add_replies(struct gf_worker *worker, int64_t size)
 {
     atomic_fetch_add_explicit(&worker->maxmemory.passing.replies_size, size, memory_order_relaxed);

@@ -71,8 +71,10 @@ void gf_passing_add_replies(struct gf_worker *worker, int64_t size);
 /* gf_passing_add_sending - such bytes, or those of hot strings, are on their way to a client. */
 void gf_passing_add_sending(struct gf_worker *worker, int64_t size);
 
-/* gf_passing_size - bytes that are reserved for values on all cores. */
+/* gf_passing_size - bytes that are reserved for values on all cores.
+ * gf_passing_requests_size - the same for long requests. */
 int64_t gf_passing_size(const struct gf_worker *worker);
+int64_t gf_passing_requests_size(const struct gf_worker *worker);
 
 /* gf_passing_awaits_replies - jobs have waited for a second, and unsent replies hold the budget. */
 bool gf_passing_awaits_replies(const struct gf_worker *worker);
