@@ -4,7 +4,9 @@ gf_library(modules
 
   sites/cell.c
   sites/commands.c
+  sites/compare.c
   sites/deadline.c
+  sites/dropped.c
   sites/effect.c
   sites/hint.c
   sites/list_write.c

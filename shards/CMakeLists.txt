@@ -159,8 +159,11 @@ gf_library(shards
   services/courier/feed_courier.c
   services/courier/hints_command.c
   services/courier/pickup.c
+  services/courier/site_comparison.c
   services/courier/site_courier.c
   services/courier/site_dialog.c
+  services/courier/site_dropper.c
+  services/courier/site_epoch.c
   services/courier/site_link.c
   services/courier/site_scan.c
   services/courier/site_steps.c
@@ -429,6 +432,7 @@ gf_library(shards
   storage/hints/feed_record.c
   storage/hints/feed_stream.c
   storage/hints/feed_words.c
+  storage/hints/gaps.c
   storage/hints/hints.c
   storage/hints/key_edit.c
   storage/hints/linked_key.c

@@ -55,6 +55,8 @@ struct gf_site_cell {
     uint64_t echo;         /* a stamp of this site: no earlier message has had this state; or 0 */
     bool has_record;       /* the hint has a field for it ... */
     bool is_unconfirmed;   /* ... in GF_SITE_UNCONFIRMED */
+    bool is_dropped;       /* ... or rather had one there, and the filter tells of it */
+    bool is_void;          /* all stamps of its record are from before the epoch */
     char text[GF_SITE_TEXT_MAX];
     char base_text[GF_DOUBLE_TEXT_MAX];
 };

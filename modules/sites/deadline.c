@@ -25,25 +25,49 @@ void gf_site_deadline_follow(struct gf_site_hint *hint, const struct gf_site_wri
         gf_site_hint_stamp_deadline(hint, removal_stamp(hint, stamp));
 }
 
-/* The sender has known the deadline of a value that is gone, and has forgotten both. */
+/* The sender has known the deadline of a value that is gone, and has forgotten both. If it has
+ * another stamp, its message is rather late, unless it was written after that deadline. */
 static bool key_is_made_anew(const struct gf_site_head *head, const struct gf_site_message *message)
 {
-    return !head->sends_deadline && message->deadline_ms == 0 &&
-           message->live_top > head->deadline_stamp;
+    return !head->sends_deadline && head->deadline_ms != 0 && message->deadline_ms == 0 &&
+           message->live_top > head->deadline_stamp &&
+           (message->deadline_stamp <= GF_STAMP_OLD ||
+            message->live_top >> GF_STAMP_TIME_SHIFT >= head->deadline_ms);
+}
+
+/* This site has set that deadline, has forgotten it with its value, and has made the key anew. */
+static bool deadline_is_outlived(const struct gf_site_hint *hint,
+                                 const struct gf_site_message *message)
+{
+    return hint->head.deadline_stamp == GF_STAMP_OLD &&
+           gf_stamp_is_of(message->deadline_stamp, hint->key->site) &&
+           message->deadline_ms != hint->head.deadline_ms && message->version > 1;
+}
+
+/* Under one stamp, no deadline is only what key_is_made_anew has concluded from a late message. */
+static bool deadline_wins(const struct gf_site_hint *hint, const struct gf_site_message *message)
+{
+    const struct gf_site_head *head = &hint->head;
+
+    if (message->is_deadline_over) /* this site may have forgotten it, and made the key anew */
+        return false;
+    if (message->deadline_stamp != head->deadline_stamp)
+        return message->deadline_stamp > head->deadline_stamp;
+    return head->deadline_stamp == GF_STAMP_OLD ? hint->key->yields : message->deadline_ms != 0;
 }
 
 void gf_site_deadline_merge(struct gf_site_hint *hint, const struct gf_site_message *message,
                             bool had_value)
 {
     struct gf_site_head *head = &hint->head;
-    bool yields = hint->key->site == 1 && head->deadline_stamp == GF_STAMP_OLD &&
-                  message->deadline_stamp == GF_STAMP_OLD;
 
     /* The other site may forget this stamp before it hears of the expiry. */
     if (message->deadline_stamp >= head->cause.expired_stamp)
         head->cause.expired_stamp = GF_STAMP_NEVER;
-    /* This site may have forgotten a deadline that is over, and have made the key anew. */
-    if ((message->deadline_stamp > head->deadline_stamp || yields) && !message->is_deadline_over) {
+    if (had_value && deadline_is_outlived(hint, message)) {
+        gf_site_hint_stamp_deadline(hint, gf_stamp_after(message->deadline_stamp, hint->key->site));
+        head->top = gf_stamp_max(head->top, head->deadline_stamp);
+    } else if (deadline_wins(hint, message)) {
         head->deadline_ms = message->deadline_ms;
         head->deadline_stamp = message->deadline_stamp;
         head->sends_deadline = false;
@@ -52,6 +76,7 @@ void gf_site_deadline_merge(struct gf_site_hint *hint, const struct gf_site_mess
         head->sends_deadline = false;
     } else if (!had_value && key_is_made_anew(head, message)) {
         head->deadline_ms = 0;
+        head->sends_deadline = message->version > 1;
     }
 }
 

@@ -2,6 +2,7 @@
 #include "modules/sites/hint.h"
 
 #include "core/alloc.h"
+#include "modules/sites/dropped.h"
 #include "modules/sites/order.h"
 #include "modules/sites/sites.h"
 
@@ -10,13 +11,14 @@
 #define HEAD_NUMBERS (sizeof(struct gf_site_head) / sizeof(uint64_t))
 #define FIRST_HEAD_NUMBERS 17u /* those of version 1 */
 #define FEW_WORDS 16u
+#define SETTLE_MS 1000u /* longer than a new value usually takes to come from the other site */
 
 /* Every forgotten stamp is older than this, and every new stamp of the other site is younger. */
 #define FORGOTTEN_AGE_MS (GF_SITE_KEEP_MS / 2)
 
 _Static_assert(GF_SITE_AHEAD_MS < FORGOTTEN_AGE_MS, "clocks differ by less than that age");
 _Static_assert(2 * GF_SITE_TICKET_MS <= GF_SITE_KEEP_MS, "a stamp outlasts receipt and message");
-_Static_assert(HEAD_NUMBERS == 22, "another head needs another HEAD_VERSION");
+_Static_assert(HEAD_NUMBERS == 24, "another head needs another HEAD_VERSION");
 
 /* ---- reading ---- */
 
@@ -49,6 +51,26 @@ struct gf_site_since gf_site_unconfirmed_since(const struct gf_object *hint)
     return (struct gf_site_since){.time_ms = head.since_ms, .sequence = head.since_sequence};
 }
 
+/* One site has gone back to older data, or has lost to the other. */
+static void head_enter_epoch(struct gf_site_hint *hint)
+{
+    struct gf_site_head *head = &hint->head;
+    uint64_t epoch = gf_stamp_at(hint->key->epoch_ms);
+
+    if (head->floor < epoch && head->phase != GF_SITE_SEND_RECORDS &&
+        (head->floor != GF_STAMP_NEVER || head->since_ms < hint->key->epoch_ms))
+        gf_site_hint_restart(hint, GF_SITE_SEND_RECORDS);
+    if (head->floor < epoch) {
+        head->floor = GF_STAMP_NEVER;
+        head->cause = (struct gf_site_cause){0};
+    }
+    if (head->deadline_stamp < epoch) {
+        head->deadline_ms = head->deadline_stamp = 0;
+        head->sends_deadline = false;
+    }
+    head->top = gf_stamp_max(head->top, epoch + 2); /* above the floor that a comparison sets */
+}
+
 void gf_site_hint_open(struct gf_site_hint *hint, struct gf_site_key *key)
 {
     struct gf_site_head *head = &hint->head;
@@ -62,13 +84,31 @@ void gf_site_hint_open(struct gf_site_hint *hint, struct gf_site_key *key)
     if (!hint->is_new)
         head_parse(&entry, head);
     else if (key->now_ms > FORGOTTEN_AGE_MS)
-        head->top = gf_stamp_at(key->now_ms - FORGOTTEN_AGE_MS);
+        head->top = gf_stamp_max(gf_stamp_at(key->now_ms - FORGOTTEN_AGE_MS), key->evicted_stamp);
+    if (key->epoch_ms != 0)
+        head_enter_epoch(hint);
     hint->known_deadline_ms = head->deadline_ms;
     object = gf_site_find_key(key, GF_SITE_DATA);
     if (object) {
         head->deadline_ms = gf_object_expire_ms(object);
         head->deadline_stamp = gf_stamp_max(head->deadline_stamp, GF_STAMP_OLD);
     }
+    gf_site_dropped_revive(hint);
+}
+
+bool gf_site_hint_may_be_evicted(const struct gf_site_hint *hint)
+{
+    return hint->key->evicted_stamp != GF_STAMP_NEVER && hint->is_new &&
+           hint->head.phase != GF_SITE_SEND_FLOOR && hint->dropped_cells == GF_STAMP_NEVER;
+}
+
+bool gf_site_is_settled(struct gf_site_key *key)
+{
+    struct gf_dict_entry head;
+
+    return !gf_site_find(key, GF_SITE_UNCONFIRMED) &&
+           (!field_find(key, GF_SITE_STAMPS, HEAD_NAME, &head) ||
+            (head.expire_ms != 0 && head.expire_ms + SETTLE_MS <= key->now_ms + GF_SITE_KEEP_MS));
 }
 
 uint64_t gf_site_hint_version(const struct gf_site_hint *hint)
@@ -76,6 +116,24 @@ uint64_t gf_site_hint_version(const struct gf_site_hint *hint)
     if (hint->key->version == 1 && gf_site_find(hint->key, GF_SITE_ORDER))
         return GF_SITE_VERSION;
     return gf_stamp_max(hint->key->version, hint->head.version);
+}
+
+static void record_parse(const struct gf_site_key *key, const struct gf_dict_entry *entry,
+                         bool is_present, struct gf_site_cell *cell)
+{
+    struct gf_loader loader = gf_site_loader(gf_packed_text(&entry->value, cell->text));
+    uint64_t epoch = gf_stamp_at(key->epoch_ms);
+
+    gf_site_load_stamps(&loader, cell);
+    if (gf_loader_left(&loader) > 0) {
+        gf_site_load_reals(&loader, cell);
+        cell->echo = gf_load_u64(&loader);
+    }
+    if (epoch == 0)
+        return;
+    if ((gf_site_cell_erase(cell, epoch) || !gf_site_cell_has_sums(cell)) && is_present)
+        cell->stamp = gf_stamp_max(cell->stamp, GF_STAMP_OLD);
+    cell->is_void = gf_stamp_max(gf_site_cell_newest(cell), cell->echo) < epoch;
 }
 
 void gf_site_hint_find(struct gf_site_hint *hint, struct gf_bytes id, bool is_present,
@@ -87,14 +145,12 @@ void gf_site_hint_find(struct gf_site_hint *hint, struct gf_bytes id, bool is_pr
     *cell = (struct gf_site_cell){.id = id, .stamp = is_present ? GF_STAMP_OLD : GF_STAMP_NEVER};
     cell->is_unconfirmed = field_find(hint->key, GF_SITE_UNCONFIRMED, id, &entry);
     cell->has_record = cell->is_unconfirmed || field_find(hint->key, GF_SITE_STAMPS, id, &entry);
-    if (cell->has_record) {
-        struct gf_loader loader = gf_site_loader(gf_packed_text(&entry.value, cell->text));
-
-        gf_site_load_stamps(&loader, cell);
-        if (gf_loader_left(&loader) > 0) {
-            gf_site_load_reals(&loader, cell);
-            cell->echo = gf_load_u64(&loader);
-        }
+    if (cell->has_record)
+        record_parse(hint->key, &entry, is_present, cell);
+    if ((!cell->has_record || cell->is_void) && gf_site_dropped_has_cell(hint, id)) {
+        cell->stamp = hint->dropped_cells;
+        cell->is_dropped = cell->is_unconfirmed = cell->has_record = true;
+        cell->is_void = false;
     }
     if (gf_site_cell_erase(cell, hint->head.floor) && is_present)
         cell->stamp = hint->head.floor;
@@ -249,9 +305,34 @@ static bool hint_has_no_stamps(struct gf_site_hint *hint)
     const struct gf_site_head *head = &hint->head;
 
     return head->floor == GF_STAMP_NEVER && head->draft_floor == GF_STAMP_NEVER && head->exists &&
-           head->deadline_stamp == GF_STAMP_OLD &&
+           head->deadline_stamp == GF_STAMP_OLD && !head->is_dropped &&
            hint->lasting.count + hint->expiring.count == 0 &&
            !gf_site_find(hint->key, GF_SITE_STAMPS);
+}
+
+/* A draft takes no sums, so they follow it as changes. Their confirmation also ends those that a
+ * floor has erased. */
+static void sums_resend(struct gf_site_hint *hint)
+{
+    struct gf_site_walk walk = {.key = hint->key, .db = GF_SITE_STAMPS};
+    struct gf_dict_entry entry;
+    struct gf_site_cell cell;
+
+    gf_site_hint_flush(hint);
+    for (struct gf_bytes id; gf_site_walk_next(&walk, &id);) {
+        if (!field_find(hint->key, GF_SITE_STAMPS, id, &entry) || entry.expire_ms != 0)
+            continue;
+        gf_site_hint_find(hint, id, true, &cell);
+        if (!cell.is_unconfirmed)
+            gf_site_hint_store(hint, &cell, true);
+    }
+}
+
+static void draft_remove(struct gf_site_hint *hint)
+{
+    if (hint->head.draft_floor != GF_STAMP_NEVER && gf_site_find(hint->key, GF_SITE_DRAFT))
+        gf_site_run_plain(hint->key, GF_SITE_DRAFT, "DEL");
+    hint->head.draft_floor = GF_STAMP_NEVER;
 }
 
 bool gf_site_hint_close(struct gf_site_hint *hint)
@@ -260,7 +341,11 @@ bool gf_site_hint_close(struct gf_site_hint *hint)
     struct gf_site_head *head = &hint->head;
     bool has_work;
 
-    head->exists = kind != GF_SITE_NONE;
+    if (head->draft_floor > GF_STAMP_OLD && head->draft_floor < gf_stamp_at(hint->key->epoch_ms))
+        draft_remove(hint);
+    if (hint->sends_value && gf_site_kind_is_collection(kind))
+        sums_resend(hint);
+    head->exists = kind != GF_SITE_NONE && !hint->is_leaving;
     if (head->exists)
         head->kind = kind;
     batch_run(hint, &hint->confirmed, GF_SITE_UNCONFIRMED, "HDEL");
@@ -308,6 +393,7 @@ uint64_t gf_site_hint_stamp(struct gf_site_hint *hint, uint64_t time_ms)
 
 void gf_site_hint_restart(struct gf_site_hint *hint, enum gf_site_phase phase)
 {
+    hint->sends_value = phase != GF_SITE_SEND_RECORDS;
     hint->head.phase = phase;
     hint->head.cursor = 0;
     hint->head.round_ms = hint->head.round_sequence = 0;
@@ -321,11 +407,10 @@ void gf_site_hint_set_floor(struct gf_site_hint *hint, uint64_t floor)
 
     GF_ASSERT(floor > head->floor);
     head->floor = floor;
+    head->covers_marks = false;
     head->top = gf_stamp_max(head->top, floor);
     head->cause = (struct gf_site_cause){.deleted_stamp = head->cause.deleted_stamp};
-    if (head->draft_floor != GF_STAMP_NEVER && gf_site_find(hint->key, GF_SITE_DRAFT))
-        gf_site_run_plain(hint->key, GF_SITE_DRAFT, "DEL");
-    head->draft_floor = GF_STAMP_NEVER;
+    draft_remove(hint);
     gf_site_hint_restart(hint, is_own ? GF_SITE_SEND_FLOOR : GF_SITE_SEND_RECORDS);
 }
 

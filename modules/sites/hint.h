@@ -58,7 +58,15 @@ struct gf_site_head {
     uint64_t since_sequence; /* as since_ms and round_ms, of gf_site_key.sequence */
     uint64_t round_sequence;
     uint64_t renewed_step; /* the other site has dropped what was sent before this step */
+    uint64_t is_dropped;   /* 1: what was unconfirmed is in the filter now (dropped.h) */
+    uint64_t covers_marks; /* 1: the floor is no write, but only carries dropped marks */
 };
+
+/* A client of this site has replaced the value, and the other site has not confirmed that. */
+static inline bool gf_site_replacement_is_unconfirmed(const struct gf_site_head *head)
+{
+    return head->phase == GF_SITE_SEND_FLOOR && head->cause.expired_ms == 0;
+}
 
 /* The words of one command, each with its size in front. */
 struct gf_site_batch {
@@ -69,14 +77,21 @@ struct gf_site_batch {
 struct gf_site_hint {
     struct gf_site_key *key;
     struct gf_site_head head;
-    uint64_t known_deadline_ms; /* that the head had, though a new value may have none */
-    bool is_new;                /* there was no head */
+    uint64_t known_deadline_ms;            /* that the head had, though a new value may have none */
+    bool is_new;                           /* there was no head */
+    bool sends_value;                      /* since it was opened, the whole value has become due */
+    bool is_leaving;                       /* the value is still there, but counts as gone */
+    uint64_t dropped_cells, dropped_marks; /* their stamp, if the filter has any of this key */
     struct gf_site_batch unconfirmed, confirmed; /* fields to set there, and to remove there */
     struct gf_site_batch lasting, expiring;      /* fields to set in GF_SITE_STAMPS */
 };
 
 /* gf_site_hint_open - needs no value. A caller that changes nothing need not close the hint. */
 void gf_site_hint_open(struct gf_site_hint *hint, struct gf_site_key *key);
+
+/* gf_site_hint_may_be_evicted - for a key that is absent: the other site may have it all the same,
+ * with nothing to send. */
+bool gf_site_hint_may_be_evicted(const struct gf_site_hint *hint);
 
 /* gf_site_hint_close - writes the head and the records. Returns true if there is work to send. */
 bool gf_site_hint_close(struct gf_site_hint *hint);

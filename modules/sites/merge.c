@@ -2,6 +2,8 @@
 #include "modules/sites/merge.h"
 
 #include "modules/sites/deadline.h"
+#include "modules/sites/dropped.h"
+#include "modules/sites/marks.h"
 #include "modules/sites/order.h"
 
 /* Two versions of a cell, and what they become. */
@@ -38,6 +40,13 @@ static bool ground_set(struct gf_site_merge *merge, const struct gf_site_cell *c
     return true;
 }
 
+/* Positions, and the sums of a filter's layers, outlast the head. */
+static bool ground_has_marks(struct gf_site_merge *merge)
+{
+    return merge->hint.head.marks != GF_SITE_NONE || gf_site_find(merge->key, GF_SITE_ORDER) ||
+           gf_site_filter_of(gf_site_merge_value(merge));
+}
+
 /* Changes the value from `old` to `cell`. Returns false if that failed. */
 static bool value_update(struct gf_site_merge *merge, const struct meeting *it)
 {
@@ -47,8 +56,7 @@ static bool value_update(struct gf_site_merge *merge, const struct meeting *it)
     char text[GF_DOUBLE_TEXT_MAX];
     struct gf_bytes value;
 
-    if (is_ground && cell->stamp != it->old.stamp &&
-        (merge->hint.head.marks != GF_SITE_NONE || gf_site_find(merge->key, GF_SITE_ORDER)))
+    if (is_ground && cell->stamp != it->old.stamp && ground_has_marks(merge))
         gf_site_replace_ground(merge);
     if (!gf_site_cell_is_live(cell)) {
         if (gf_site_cell_is_live(&it->old) && !merge->is_erased)
@@ -139,11 +147,25 @@ static void cell_update(struct gf_site_merge *merge, struct meeting *it)
         gf_site_hint_store(&merge->hint, cell, is_unconfirmed);
 }
 
-/* Two types meet: this site writes its own value anew, above both. */
-static void clash_resolve(struct gf_site_merge *merge)
+/* No client of this site has a write at stake. */
+static bool value_may_give_way(struct gf_site_merge *merge)
 {
-    uint64_t stamp = gf_site_hint_stamp(&merge->hint, merge->key->now_ms);
+    const struct gf_site_hint *hint = &merge->hint;
 
+    return gf_site_merge_is_outdated(merge) ||
+           (merge->message.version > 1 && merge->key->version > 1 && hint->head.since_ms == 0 &&
+            hint->head.phase == GF_SITE_SEND_RECORDS && !gf_site_dropped_has_key(hint));
+}
+
+/* Two types meet: this site writes its own value anew, above both; or has the other do that. */
+static void clash_resolve(struct gf_site_merge *merge, bool is_survivor)
+{
+    uint64_t stamp;
+
+    merge->result.wants_value |= !is_survivor && value_may_give_way(merge);
+    if (merge->result.wants_value)
+        return;
+    stamp = gf_site_hint_stamp(&merge->hint, merge->key->now_ms);
     gf_site_hint_set_floor(&merge->hint, stamp);
     gf_site_hint_stamp_deadline(&merge->hint, stamp);
     merge->hint.head.marks = GF_SITE_NONE;
@@ -163,11 +185,12 @@ static bool cell_clashes(struct gf_site_merge *merge, const struct gf_site_cell 
     return !gf_site_fits(object, cell->id) || !gf_site_hint_takes_marks(&merge->hint, kind);
 }
 
-/* Without stamps, the sites differ only in what the second took during its SITE.LINK. It yields. */
+/* Without stamps, the sites differ only in what they had before they were linked. */
 static bool old_yields(const struct gf_site_merge *merge, const struct meeting *it)
 {
-    return merge->key->site == 1 && !it->is_survivor && it->old.stamp == GF_STAMP_OLD &&
-           it->theirs->stamp == GF_STAMP_OLD && !gf_site_bases_agree(&it->old, it->theirs);
+    return merge->key->yields && !it->is_survivor && merge->hint.dropped_marks == GF_STAMP_NEVER &&
+           it->old.stamp == GF_STAMP_OLD && it->theirs->stamp == GF_STAMP_OLD &&
+           !gf_site_bases_agree(&it->old, it->theirs);
 }
 
 /* `theirs` brings nothing new. For the same sums of floats, the first site's text holds. */
@@ -182,6 +205,8 @@ static void cell_keep(struct gf_site_merge *merge, struct meeting *it, uint64_t 
 
     if (it->is_survivor)
         return;
+    if (it->old.is_dropped)
+        gf_site_hint_store(&merge->hint, &it->old, true);
     merge->result.lost_count +=
         is_concurrent && written > gf_site_cell_own(&it->old, merge->key->site ^ 1);
     if (!theirs->value.data || !gf_site_cell_has_sums_of(&it->cell, theirs) ||
@@ -214,10 +239,13 @@ static void cell_merge(struct gf_site_merge *merge, struct gf_site_cell *theirs,
     if (old_yields(merge, &it))
         it.old.stamp = GF_STAMP_NEVER;
     it.cell = it.old;
-    if (!gf_site_cell_join(&it.cell, theirs)) {
+    if (theirs->stamp == GF_STAMP_NEVER && gf_site_cell_has_sums(theirs) &&
+        it.old.stamp == GF_STAMP_OLD && gf_site_merge_is_outdated(merge)) {
+        merge->result.wants_value = true; /* the counter has begun anew there */
+    } else if (!gf_site_cell_join(&it.cell, theirs)) {
         cell_keep(merge, &it, written);
     } else if (cell_clashes(merge, &it.cell)) {
-        clash_resolve(merge);
+        clash_resolve(merge, is_survivor);
     } else {
         cell_update(merge, &it);
         if (gf_site_kind_is_mark(kind))
@@ -229,13 +257,26 @@ static void cell_merge(struct gf_site_merge *merge, struct gf_site_cell *theirs,
 
 /* ---- the message ---- */
 
+/* A comparison sends a value again, under a floor that this site has had and may have forgotten.
+ * That is no news, and must not replace a ground with marks. */
+static bool ground_is_known(const struct gf_site_message *message, const struct gf_site_cell *cell)
+{
+    return message->part == GF_SITE_PART_ALL && message->floor == GF_STAMP_NEVER &&
+           cell->stamp == message->part_floor && gf_site_id_kind(cell->id) <= GF_SITE_WHOLE &&
+           !gf_site_cell_has_sums(cell);
+}
+
 static void cells_merge(struct gf_site_merge *merge)
 {
     struct gf_site_message *message = &merge->message;
     struct gf_site_cell cell;
 
-    while (!merge->result.refusal && gf_site_message_next(&message->cells, message->version, &cell))
+    while (!merge->result.refusal &&
+           gf_site_message_next(&message->cells, message->version, &cell)) {
+        if (ground_is_known(message, &cell))
+            cell.stamp = GF_STAMP_OLD;
         cell_merge(merge, &cell, false);
+    }
 }
 
 /* Also after a refusal: they are this site's. A surviving ground can set further ones aside. */
@@ -283,6 +324,17 @@ static bool write_is_too_late(const struct gf_site_merge *merge)
            head->deadline_stamp < end && merge->last_write >= end;
 }
 
+/* Changes alone would make a part of a value. A floor may be older than what was evicted. */
+static bool key_is_lacking(const struct gf_site_merge *merge)
+{
+    const struct gf_site_message *message = &merge->message;
+
+    if (message->has_marks && message->part == GF_SITE_PART_NONE &&
+        gf_site_dropped_has_expiry(&merge->hint))
+        return true;
+    return gf_site_hint_may_be_evicted(&merge->hint) && message->floor <= merge->key->evicted_stamp;
+}
+
 struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes message)
 {
     struct gf_site_merge merge = {.key = key};
@@ -293,6 +345,11 @@ struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes mes
     if (merge.result.refusal)
         return merge.result;
     gf_site_hint_open(&merge.hint, key);
+    if (!had_value && key_is_lacking(&merge))
+        return (struct gf_site_merged){
+            .wants_value = merge.message.live_top != GF_STAMP_NEVER,
+            .resend_ms =
+                gf_stamp_max(key->now_ms, (key->evicted_stamp >> GF_STAMP_TIME_SHIFT) + 1)};
     if (merge.message.version > key->version)
         head->version = merge.message.version;
     if (head->exists && head->since_ms != 0)

@@ -25,10 +25,15 @@ static inline const struct gf_object *gf_site_merge_value(struct gf_site_merge *
     return merge->is_erased ? NULL : gf_site_find(merge->key, GF_SITE_DATA);
 }
 
-/* A client of this site has replaced the value, and the other site has not confirmed that. */
-static inline bool gf_site_replacement_is_unconfirmed(const struct gf_site_head *head)
+/* The value may be from before the epoch, and the comparison may not have replaced it yet. */
+static inline bool gf_site_merge_is_outdated(struct gf_site_merge *merge)
 {
-    return head->phase == GF_SITE_SEND_FLOOR && head->cause.expired_ms == 0;
+    const struct gf_site_head *head = &merge->hint.head;
+
+    return merge->key->yields && merge->key->epoch_ms != 0 && head->floor == GF_STAMP_NEVER &&
+           merge->hint.dropped_cells == GF_STAMP_NEVER &&
+           (head->since_ms < merge->key->epoch_ms ||
+            !gf_site_hint_has_records(&merge->hint, GF_SITE_UNCONFIRMED));
 }
 
 /* gf_site_replace - all that the message's floor and its part of a value ask for. Returns true if

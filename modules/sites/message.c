@@ -184,7 +184,7 @@ bool gf_site_only_removes(struct gf_bytes bytes)
     struct gf_site_cell cell;
 
     if (!version_load(&loader, &message))
-        return false;
+        return gf_site_is_check(bytes);
     front_load(&loader, gf_load_u64(&loader) & 1, &message);
     while (gf_site_message_next(&loader, message.version, &cell)) {
         if (gf_site_cell_is_live(&cell))
@@ -209,6 +209,7 @@ const char *gf_site_message_parse(struct gf_site_key *key, struct gf_bytes bytes
     message.cells = loader;
     while (gf_site_message_next(&loader, message.version, &cell)) {
         message.top = gf_stamp_max(message.top, gf_site_cell_newest(&cell));
+        message.has_marks |= gf_site_kind_is_mark(gf_site_id_kind(cell.id));
         if (gf_site_cell_is_live(&cell))
             message.live_top = gf_stamp_max(message.live_top, gf_site_cell_newest(&cell));
         if (!cell_is_valid(&cell, message.version))

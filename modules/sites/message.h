@@ -34,10 +34,11 @@ struct gf_site_message {
     bool is_deadline_over; /* its value is gone, and the receiver has had it */
     uint64_t floor;
     struct gf_site_cause cause;
-    uint64_t part;          /* enum gf_site_part */
-    uint64_t part_floor;    /* the sender's; GF_STAMP_OLD if it has none */
-    uint64_t top;           /* the highest of its stamps */
-    uint64_t live_top;      /* ... of cells that are there */
+    uint64_t part;       /* enum gf_site_part */
+    uint64_t part_floor; /* the sender's; GF_STAMP_OLD if it has none */
+    uint64_t top;        /* the highest of its stamps */
+    uint64_t live_top;   /* ... of cells that are there */
+    bool has_marks;
     struct gf_loader cells; /* those not yet read */
 };
 

@@ -9,7 +9,7 @@
  */
 #include "modules/sites/merge.h"
 
-#define SCAN_CELLS 256u
+#include "modules/sites/dropped.h"
 
 void gf_site_replace_delete(struct gf_site_merge *merge)
 {
@@ -38,28 +38,19 @@ static void cell_sift(struct gf_site_merge *merge, enum gf_site_db db, struct gf
         cell.is_unconfirmed && was_live && gf_site_cell_own(&cell, site) < own;
     if (gf_site_cell_newest(&cell) == GF_STAMP_NEVER)
         return;
-    gf_site_put_u64(&merge->survivors, cell.is_unconfirmed);
+    gf_site_put_u64(&merge->survivors, cell.is_unconfirmed || merge->hint.dropped_cells != 0);
     gf_site_message_add(&merge->survivors, GF_SITE_VERSION, merge->key, &cell);
 }
 
 static void records_sift(struct gf_site_merge *merge, enum gf_site_db db, uint64_t floor,
                          bool only_marks)
 {
-    struct gf_buf ids = {0};
-    uint64_t cursor = 0;
+    struct gf_site_walk walk = {.key = merge->key, .db = db};
 
-    do {
-        ids.size = 0;
-        cursor = gf_site_scan(gf_site_find(merge->key, db), cursor, SCAN_CELLS, &ids);
-        for (struct gf_loader rest = gf_site_loader(gf_site_bytes(&ids));
-             gf_loader_left(&rest) > 0;) {
-            struct gf_bytes id = gf_site_id_name(gf_load_bytes(&rest));
-
-            if (id.size > 0 && !(only_marks && gf_site_id_kind(id) <= GF_SITE_WHOLE))
-                cell_sift(merge, db, id, floor);
-        }
-    } while (cursor != 0);
-    gf_buf_deinit(&ids);
+    for (struct gf_bytes id; gf_site_walk_next(&walk, &id);) {
+        if (!(only_marks && gf_site_id_kind(id) <= GF_SITE_WHOLE))
+            cell_sift(merge, db, id, floor);
+    }
 }
 
 static void value_erase(struct gf_site_merge *merge, uint64_t floor, bool only_marks)
@@ -67,6 +58,8 @@ static void value_erase(struct gf_site_merge *merge, uint64_t floor, bool only_m
     struct gf_site_hint *hint = &merge->hint;
 
     gf_site_hint_flush(hint);
+    if (hint->dropped_cells > floor && !only_marks)
+        gf_site_dropped_store_cells(hint);
     if (hint->head.top >= floor) {
         records_sift(merge, GF_SITE_UNCONFIRMED, floor, only_marks);
         records_sift(merge, GF_SITE_STAMPS, floor, only_marks);
@@ -75,6 +68,7 @@ static void value_erase(struct gf_site_merge *merge, uint64_t floor, bool only_m
     }
     merge->is_erased = gf_site_find_key(merge->key, GF_SITE_DATA) != NULL;
     gf_site_hint_clear(hint);
+    hint->dropped_cells = GF_STAMP_NEVER; /* or a survivor would meet its own removal */
 }
 
 void gf_site_replace_ground(struct gf_site_merge *merge)
@@ -137,6 +131,8 @@ static bool value_is_renewed(struct gf_site_merge *merge)
     const struct gf_site_cause *cause = &merge->message.cause;
     const struct gf_site_head *head = &merge->hint.head;
 
+    if (head->deadline_stamp <= GF_STAMP_OLD && gf_site_merge_is_outdated(merge))
+        return false;
     return cause->expired_ms != 0 && head->draft_floor <= GF_STAMP_OLD &&
            gf_site_merge_value(merge) &&
            (head->deadline_ms == 0 || head->deadline_ms > cause->expired_ms) &&
@@ -150,6 +146,8 @@ static void floor_merge(struct gf_site_merge *merge)
     bool is_conflict =
         gf_site_replacement_is_unconfirmed(head) && merge->message.cause.expired_ms == 0;
 
+    if (floor > head->floor && floor < merge->hint.dropped_marks)
+        gf_site_dropped_cover_marks(&merge->hint);
     if (floor > head->cause.deleted_stamp)
         head->cause.deleted_stamp = GF_STAMP_NEVER;
     if (floor > head->floor && floor >= head->draft_floor && value_is_renewed(merge)) {
@@ -176,7 +174,8 @@ bool gf_site_replace(struct gf_site_merge *merge)
     if (message->floor != GF_STAMP_NEVER)
         floor_merge(merge);
     else if (message->part == GF_SITE_PART_FIRST && message->part_floor == GF_STAMP_OLD &&
-             merge->hint.is_new && !gf_site_merge_value(merge))
+             merge->hint.is_new && head->floor == GF_STAMP_NEVER &&
+             merge->hint.dropped_cells == GF_STAMP_NEVER && !gf_site_merge_value(merge))
         draft_begin(merge, GF_STAMP_OLD);
     if (merge->result.refusal || message->part == GF_SITE_PART_NONE ||
         head->draft_floor == GF_STAMP_NEVER || head->draft_floor != message->part_floor)

@@ -1,4 +1,4 @@
-/* The sender's side: the first copy, the next message, and its confirmation.
+/* The sender's side: the next message, and its confirmation.
  *
  * A receipt is the numbers of struct receipt, then the ids of the sent cells that have a record.
  */
@@ -41,26 +41,6 @@ struct part {
     struct gf_buf recorded; /* ids for the receipt */
 };
 
-const char *gf_site_adopt(struct gf_site_key *key)
-{
-    const struct gf_object *object = gf_site_find_key(key, GF_SITE_DATA);
-    struct gf_site_hint hint;
-    const char *refusal;
-
-    if (!object)
-        return NULL;
-    refusal = gf_site_value_refusal(key->keyspace(key, GF_SITE_DATA), object);
-    /* A write may have taken the value past its limit since SITE.LINK has checked it. */
-    if (refusal && !gf_site_type_goes_whole(gf_object_type(object)))
-        return refusal;
-    gf_site_hint_open(&hint, key);
-    if (hint.head.phase == GF_SITE_SEND_RECORDS) {
-        gf_site_hint_restart(&hint, GF_SITE_SEND_VALUE);
-        (void)gf_site_hint_close(&hint);
-    }
-    return NULL;
-}
-
 /* The cells of a value that has just expired would look like removed ones. */
 static bool expiry_is_due(struct gf_site_hint *hint)
 {
@@ -68,7 +48,7 @@ static bool expiry_is_due(struct gf_site_hint *hint)
            hint->head.deadline_ms <= hint->key->now_ms;
 }
 
-static void part_add(struct part *part, struct gf_bytes id)
+static void part_add(struct part *part, enum gf_site_db db, struct gf_bytes id)
 {
     struct gf_site_key *key = part->hint.key;
     enum gf_site_kind kind = gf_site_id_kind(id);
@@ -83,7 +63,8 @@ static void part_add(struct part *part, struct gf_bytes id)
         part->hint.head.version = GF_SITE_VERSION;
     if (part->has_value && is_in_value && gf_site_cell_is_live(&cell))
         return;
-    gf_site_message_add(part->message, part->version, key, &cell);
+    if (!cell.is_void || db == GF_SITE_DATA)
+        gf_site_message_add(part->message, part->version, key, &cell);
     if (cell.has_record)
         gf_site_put_bytes(&part->recorded, id);
 }
@@ -119,7 +100,7 @@ static void part_add_all(struct part *part, enum gf_site_db db, const struct gf_
     if (count > 1 && part->hint.head.marks == GF_SITE_ELEMENT)
         qsort(ids, count, sizeof(*ids), id_compare);
     for (size_t i = 0; i < count; i++)
-        part_add(part, ids[i]);
+        part_add(part, db, ids[i]);
     gf_buf_deinit(&all);
 }
 

@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "core/bytes.h"
@@ -23,12 +24,18 @@ enum gf_site_db {
 #define GF_SITE_VERSION 2u
 
 struct gf_site_key {
-    struct gf_bytes name; /* must not point into a keyspace */
-    uint64_t hash;        /* gf_keyspace_hash of the name */
-    uint64_t now_ms;      /* also the clock of `run` */
-    uint64_t sequence;    /* any number; see gf_site_unconfirmed_since */
-    uint8_t site;         /* 0 or 1 */
-    uint8_t version;      /* that all nodes of both sites are known to understand */
+    struct gf_bytes name;   /* must not point into a keyspace */
+    uint64_t hash;          /* gf_keyspace_hash of the name */
+    uint64_t now_ms;        /* also the clock of `run` */
+    uint64_t sequence;      /* any number; see gf_site_unconfirmed_since */
+    uint8_t site;           /* 0 or 1 */
+    uint8_t version;        /* that all nodes of both sites are known to understand */
+    bool yields;            /* where both have a cell without a stamp, the other site's holds */
+    uint64_t evicted_stamp; /* the highest of gf_site_evicted, or more; 0: no key was evicted */
+    uint64_t epoch_ms;      /* stamps and sums from before then are void; or 0 */
+    uint64_t dropped_stamp; /* the highest of gf_site_drop that is in the filter; 0 without one */
+    /* The filter has this item. It may err, but only by saying yes. Needed with a dropped_stamp. */
+    bool (*is_dropped)(struct gf_site_key *key, uint64_t item);
     /* Runs an ordinary one-key command in that database, and logs it if it changes something.
      * words[1] is `name`. It never pauses, and maxmemory does not refuse it. All runs within one
      * call of sites.h are atomic. Returns the RESP2 reply, which is valid until the next run. */

@@ -1,7 +1,8 @@
 /* The merge of two sites that both take writes, for one key. README.md has the rules.
  *
  *   a client's write   refusal -> before_write -> the command -> after_write -> write_deinit
- *   the courier        read -> (at the other site) merge -> confirm
+ *   the courier        read -> (at the other site) merge -> confirm, or resend
+ *   a comparison       check_read -> (at the other site) check -> perhaps adopt
  *
  * Only the key's leader calls these functions; followers replay what they ran. A message may leave
  * only when all that `read` saw is committed, and `confirm` may follow only a committed merge. A
@@ -36,7 +37,7 @@ struct gf_site_write {
 
     /* What gf_site_before_write saw: */
     bool is_prepared;
-    bool restates;        /* it names only members that are there, so it may change nothing */
+    bool restates;        /* it counts even if it changes nothing here */
     bool sets_deadline;   /* even if it stays the same */
     uint8_t effect;       /* enum gf_site_effect */
     uint8_t kind;         /* enum gf_site_kind */
@@ -93,12 +94,52 @@ void gf_site_write_deinit(struct gf_site_write *write);
  * later write or merge of the key. The caller frees the value, before or after. */
 void gf_site_expired(struct gf_site_key *key, uint64_t deadline_ms);
 
-/* gf_site_adopt - the first copy: the whole key is to be sent, as older than every write. A second
+/* gf_site_is_settled - both sites have had all of the key for a second. Needs no value. */
+bool gf_site_is_settled(struct gf_site_key *key);
+
+/* gf_site_evicted - the value is about to go from this site alone. If the other has not confirmed
+ * all of it, that counts as a DEL. Needs no value.
+ *
+ * Returns    what gf_site_key.evicted_stamp must reach from now on
+ */
+uint64_t gf_site_evicted(struct gf_site_key *key);
+
+/* gf_site_drop - removes what is unconfirmed, and appends its items, each a uint64_t. The caller
+ * adds them to the filter in the same atomic step. Both sites must then compare all keys: after
+ * each has sent what it had, and before the filter goes.
+ *
+ * Returns    the stamp for the filter; 0 if nothing was dropped
+ */
+uint64_t gf_site_drop(struct gf_site_key *key, struct gf_buf *items);
+
+/* What a site does where a comparison finds a difference. All but the first are for the first
+ * comparison of an epoch, and spare what either site has written since it began. These are stored
+ * and sent. */
+enum gf_site_role {
+    GF_SITE_MERGES,
+    GF_SITE_REPLACES_ALL, /* the other site gets this one's keys, and loses all others */
+    GF_SITE_YIELDS_ALL,
+    GF_SITE_REPLACES_OWN, /* the same, but keys that only the other site has stay, and are sent */
+    GF_SITE_YIELDS_SHARED,
+};
+
+static inline bool gf_site_role_yields(enum gf_site_role role)
+{
+    return role == GF_SITE_YIELDS_ALL || role == GF_SITE_YIELDS_SHARED;
+}
+
+/* gf_site_role_opposite - that of the other site. */
+static inline enum gf_site_role gf_site_role_opposite(enum gf_site_role role)
+{
+    return role == GF_SITE_MERGES ? role : gf_site_role_yields(role) ? role - 1 : role + 1;
+}
+
+/* gf_site_adopt - the whole key is to be sent. With GF_SITE_MERGES, it erases nothing. A second
  * call only sends it again. Needs no value.
  *
  * Returns    NULL, or the reason why this value cannot be sent
  */
-const char *gf_site_adopt(struct gf_site_key *key);
+const char *gf_site_adopt(struct gf_site_key *key, enum gf_site_role role);
 
 /* What gf_site_key had at some moment. */
 struct gf_site_since {
@@ -138,6 +179,10 @@ struct gf_site_merged {
     /* With a refusal: nothing is wrong. The key has expired here, and the sender must hear of that
      * before its renewal can be stored. It repeats the message meanwhile. */
     bool is_early;
+    /* The message is not stored, and must not be confirmed. The sender is to call gf_site_resend;
+     * or, after a check, gf_site_adopt. */
+    bool wants_value;
+    uint64_t resend_ms;  /* for gf_site_resend */
     uint32_t lost_count; /* writes of either site that lost against a concurrent one */
 };
 
@@ -147,3 +192,15 @@ bool gf_site_only_removes(struct gf_bytes message);
 /* gf_site_merge - merges any bytes that the other site has sent. An invalid message changes
  * nothing. A merge can leave something to send. Its runs must not reach gf_site_after_write. */
 struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes message);
+
+/* gf_site_resend - the other site may have evicted the key, so it is to get the whole value, as
+ * written at this time or later. */
+void gf_site_resend(struct gf_site_key *key, uint64_t time_ms);
+
+/* gf_site_check_read - appends a *check*: a message with the key's digest. Runs nothing. */
+void gf_site_check_read(struct gf_site_key *key, enum gf_site_role role, struct gf_buf *out);
+bool gf_site_is_check(struct gf_bytes message);
+
+/* gf_site_check - takes any such bytes from the other site. Where the key differs, this site has
+ * something to send afterwards, or wants the value, or both. */
+struct gf_site_merged gf_site_check(struct gf_site_key *key, struct gf_bytes bytes);

@@ -8,6 +8,8 @@
 #include "modules/strings/strings.h"
 #include "modules/zsets/zsets.h"
 
+#define WALK_CELLS 256u
+
 _Static_assert(GF_SITE_TEXT_MAX >= GF_PACKED_TEXT_MAX, "a packed value fits the text of a cell");
 
 void gf_site_run_plain(struct gf_site_key *key, enum gf_site_db db, const char *verb)
@@ -189,6 +191,27 @@ uint64_t gf_site_scan(const struct gf_object *object, uint64_t cursor, uint32_t 
     else
         return gf_dict_scan(gf_object_pointer(object), cursor, count, scan_visit, &scan);
     return 0;
+}
+
+bool gf_site_walk_next(struct gf_site_walk *walk, struct gf_bytes *ret_id)
+{
+    while (!walk->has_begun || walk->cursor != 0 || gf_loader_left(&walk->rest) > 0) {
+        if (walk->has_begun && gf_loader_left(&walk->rest) > 0) {
+            *ret_id = gf_load_bytes(&walk->rest);
+            if (walk->db != GF_SITE_DATA)
+                *ret_id = gf_site_id_name(*ret_id); /* a record's name is an id */
+            if (ret_id->size > 0)                   /* the head has none */
+                return true;
+            continue;
+        }
+        walk->has_begun = true;
+        walk->ids.size = 0;
+        walk->cursor =
+            gf_site_scan(gf_site_find(walk->key, walk->db), walk->cursor, WALK_CELLS, &walk->ids);
+        walk->rest = gf_site_loader(gf_site_bytes(&walk->ids));
+    }
+    gf_buf_deinit(&walk->ids);
+    return false;
 }
 
 bool gf_site_set_in(struct gf_site_key *key, enum gf_site_db db, struct gf_bytes id,

@@ -53,6 +53,20 @@ bool gf_site_get(struct gf_site_key *key, const struct gf_object *object, struct
 uint64_t gf_site_scan(const struct gf_object *object, uint64_t cursor, uint32_t count,
                       struct gf_buf *ids);
 
+/* Through the cells of the value, or through the records of a hint, which must stay as they are.
+ * The owner sets the first two fields, zeroes the rest, and walks to the end. */
+struct gf_site_walk {
+    struct gf_site_key *key;
+    enum gf_site_db db;
+    uint64_t cursor;
+    bool has_begun;
+    struct gf_buf ids;
+    struct gf_loader rest;
+};
+
+/* gf_site_walk_next - the id is valid until the next call. false: the walk is over. */
+bool gf_site_walk_next(struct gf_site_walk *walk, struct gf_bytes *ret_id);
+
 /* gf_site_set - gives a cell its value. A string or whole value replaces any type, and gets the
  * deadline if that is in the future. Returns false if the command failed. */
 bool gf_site_set(struct gf_site_key *key, struct gf_bytes id, struct gf_bytes value,

@@ -1,9 +1,10 @@
-/* A client's write and an expiry become stamps. */
+/* A client's write, an expiry and an eviction become stamps. */
 #include "modules/sites/sites.h"
 
 #include <math.h>
 
 #include "modules/sites/deadline.h"
+#include "modules/sites/dropped.h"
 #include "modules/sites/effect.h"
 #include "modules/sites/marks_write.h"
 #include "modules/sites/order.h"
@@ -68,6 +69,18 @@ static bool write_restates(struct gf_site_key *key, const struct gf_site_write *
     return restates;
 }
 
+/* The other site may have the key, and a reader there must not find what was removed here. */
+static bool write_may_miss(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    struct gf_site_hint hint;
+
+    if (key->evicted_stamp == GF_STAMP_NEVER || write->kind != GF_SITE_NONE ||
+        write->effect != GF_SITE_WRITES || write->row->key_last != 1)
+        return false;
+    gf_site_hint_open(&hint, key);
+    return gf_site_hint_may_be_evicted(&hint);
+}
+
 void gf_site_before_write(struct gf_site_key *key, struct gf_site_write *write)
 {
     const struct gf_object *object = gf_site_find_key(key, GF_SITE_DATA);
@@ -80,7 +93,7 @@ void gf_site_before_write(struct gf_site_key *key, struct gf_site_write *write)
     write->marks = GF_SITE_NONE;
     write->cells.size = 0;
     write->effect = write->row ? gf_site_effect_of(key, write, &write->cells) : GF_SITE_REPLACES;
-    write->restates = write_restates(key, write);
+    write->restates = write_restates(key, write) || write_may_miss(key, write);
     write->sets_deadline = gf_site_sets_deadline(write);
     if (write->effect == GF_SITE_INCREMENTS)
         write->has_number = counter_get(key, counter_id(write), &write->number);
@@ -169,17 +182,33 @@ static bool listed_stamp(struct gf_site_hint *hint, const struct gf_site_write *
     return write->effect != GF_SITE_TAKES || gf_site_count(object) + count == write->members;
 }
 
-/* A value that can have marks gets a new ground only with a floor, which erases the older ones. */
+/* A value that can have marks gets a new ground only with a floor, which erases the older ones. The
+ * end of a document needs one, too: the other site may have such a value. */
 static bool edit_stamp(struct gf_site_hint *hint, const struct gf_site_write *write, uint64_t stamp)
 {
     const char id = GF_SITE_WHOLE;
 
     if (write->marks != GF_SITE_NONE)
         return gf_site_marks_stamp(hint, write, stamp);
-    if (!gf_site_write_is_in(write, "json") && !gf_site_write_is_in(write, "search"))
+    if (!gf_site_find_key(hint->key, GF_SITE_DATA) ||
+        (!gf_site_write_is_in(write, "json") && !gf_site_write_is_in(write, "search")))
         return false;
     gf_site_hint_stamp_cell(hint, (struct gf_bytes){&id, 1}, stamp);
     return true;
+}
+
+/* Cells of a new type must not reach the other site before the old type's removals. Lists, filters
+ * and documents are of one kind, and differ in their marks. */
+static bool old_value_may_be_there(struct gf_site_hint *hint, const struct gf_site_write *write,
+                                   enum gf_site_kind kind)
+{
+    bool has_marks = write->marks != GF_SITE_NONE;
+
+    if ((kind != hint->head.kind || (has_marks && write->marks != hint->head.marks)) &&
+        gf_site_hint_has_records(hint, GF_SITE_UNCONFIRMED))
+        return true;
+    return gf_site_dropped_has_other_kind(hint, has_marks ? write->marks : kind) ||
+           (has_marks && gf_site_dropped_has_expiry(hint));
 }
 
 /* Stamps the changed cells. Returns false if the write must count as a replacement instead.
@@ -191,9 +220,7 @@ static bool cells_stamp(struct gf_site_hint *hint, const struct gf_site_write *w
 {
     if (!write->is_prepared || write->effect == GF_SITE_REPLACES)
         return false;
-    /* Cells of a new type must not reach the other site before the old type's removals. */
-    if (write->kind == GF_SITE_NONE && kind != hint->head.kind &&
-        gf_site_hint_has_records(hint, GF_SITE_UNCONFIRMED))
+    if (write->kind == GF_SITE_NONE && old_value_may_be_there(hint, write, kind))
         return false;
     if (write->effect == GF_SITE_EXPIRES)
         return kind != GF_SITE_NONE;
@@ -225,18 +252,22 @@ void gf_site_after_write(struct gf_site_key *key, const struct gf_site_write *wr
     enum gf_site_kind kind = gf_site_kind_of(gf_site_find_key(key, GF_SITE_DATA));
     struct gf_site_hint hint;
     uint64_t stamp;
+    bool begins_anew;
 
     if (write->effect == GF_SITE_READS)
         return;
     gf_site_hint_open(&hint, key);
+    begins_anew = write->kind == GF_SITE_NONE && gf_site_hint_may_be_evicted(&hint);
     stamp = gf_site_hint_stamp(&hint, key->now_ms);
     if (write->kind != GF_SITE_NONE)
         hint.head.kind = write->kind;
-    if (!cells_stamp(&hint, write, kind, stamp))
+    if (begins_anew || !cells_stamp(&hint, write, kind, stamp))
         value_replace(&hint, kind, stamp);
     if (hint.unconfirmed.count > GF_SITE_PART_CELLS) /* two words for each cell */
         hint.head.has_burst = true;
-    if (kind != GF_SITE_NONE)
+    if (kind != GF_SITE_NONE && begins_anew)
+        gf_site_hint_stamp_deadline(&hint, stamp);
+    else if (kind != GF_SITE_NONE)
         gf_site_deadline_follow(&hint, write, stamp);
     (void)gf_site_hint_close(&hint);
 }
@@ -248,5 +279,41 @@ void gf_site_expired(struct gf_site_key *key, uint64_t deadline_ms)
     gf_site_hint_open(&hint, key);
     hint.head.deadline_ms = deadline_ms;
     gf_site_hint_expire(&hint);
+    (void)gf_site_hint_close(&hint);
+}
+
+uint64_t gf_site_evicted(struct gf_site_key *key)
+{
+    struct gf_site_hint hint;
+    const struct gf_site_head *head = &hint.head;
+
+    GF_ASSERT(key->version > 1);
+    gf_site_hint_open(&hint, key);
+    hint.is_leaving = head->since_ms != 0 || gf_site_dropped_has_key(&hint) ||
+                      head->draft_floor != GF_STAMP_NEVER;
+    if (hint.is_leaving) {
+        value_replace(&hint, GF_SITE_NONE, gf_site_hint_stamp(&hint, key->now_ms));
+        (void)gf_site_hint_close(&hint);
+    } else if (gf_site_find(key, GF_SITE_STAMPS)) {
+        gf_site_run_plain(key, GF_SITE_STAMPS, "DEL");
+    }
+    gf_site_order_clear(key);
+    return hint.is_leaving ? GF_STAMP_OLD : head->top;
+}
+
+void gf_site_resend(struct gf_site_key *key, uint64_t time_ms)
+{
+    enum gf_site_kind kind = gf_site_kind_of(gf_site_find_key(key, GF_SITE_DATA));
+    struct gf_site_hint hint;
+    uint64_t stamp;
+
+    gf_site_hint_open(&hint, key);
+    if (kind == GF_SITE_NONE || hint.head.since_ms == 0 || hint.head.draft_floor != GF_STAMP_NEVER)
+        return;
+    if (time_ms < key->now_ms || time_ms > key->now_ms + GF_SITE_AHEAD_MS)
+        time_ms = key->now_ms;
+    stamp = gf_site_hint_stamp(&hint, time_ms);
+    value_replace(&hint, kind, stamp);
+    gf_site_hint_stamp_deadline(&hint, stamp);
     (void)gf_site_hint_close(&hint);
 }

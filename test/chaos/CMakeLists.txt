@@ -23,5 +23,7 @@ gf_add_test(chaos_witness BUILDS release LIMIT 180 WAITS
 gf_add_test(chaos_sites BUILDS full LIMIT 900 WAITS
             COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/sites_cut.py
                     --server $<TARGET_FILE:gofish>)
+gf_add_test(chaos_sites_dead BUILDS full LIMIT 900
+            COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/sites_dead.py --server $<TARGET_FILE:gofish>)
 set_tests_properties(chaos_short chaos chaos_spread chaos_copies chaos_witness chaos_sites
                      PROPERTIES SKIP_RETURN_CODE 77)

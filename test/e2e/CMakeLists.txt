@@ -322,6 +322,8 @@ endif()
 e2e_once(sites      600 asan)
 e2e_once(sites_link 600 release)
 e2e_part(sites_link 300 asan -k garbage -k bad_merges -k at_once -k shutdown -k unlink_keeps)
+e2e_once(sites_heal 600 release)
+e2e_part(sites_heal 300 asan -k unsent -k empty_again -k evicts)
 e2e_once(sites_faults 600 release --seeds 1 --seconds 10)
 e2e_test(sites_faults_async sites_faults 600 asan --seeds 1 --seconds 5 --layouts node leader
          --durability async)

@@ -43,7 +43,8 @@ HARMLESS = {
     "client|pause": "0 WRITE", "cluster|drain": "CANCEL", "cluster|spread": "too many", "cluster|failover": "too many",
     "migrate": "127.0.0.1 {port} never 0 1", "cluster|meet": "127.0.0.1 {port}", "sync": "too many",
     "psync": "", "debug|sleep": "0", "debug|spin": "0", "site.link": "127.0.0.1 {port} PREFIX never",
-    "site._store": "1 0 127.0.0.1 {port} PREFIX never",
+    "site._store": "1 0 127.0.0.1 {port} PREFIX never", "site.rejoin": "1 0 127.0.0.1 {port} PREFIX never",
+    "site._amend": "1 1 0 127.0.0.1 {port} PREFIX never",
     "msetex": "1 text 1",   # a drawn count rarely fits, and a request without keys meets no node's limit
 }
 

@@ -151,13 +151,27 @@ class Site:
         """The plain reply, which must be no error."""
         return self.ask_all([words])[0]
 
-    def restart(self):
-        """kill -9 of all nodes."""
+    def kill(self):
         for node in self.nodes:
             node.kill()
+
+    def start(self, is_empty=False):
         for node in self.nodes:
+            if is_empty:
+                node.wipe()
             node.start()
         self.wait_ready()
+
+    def shown(self, name):
+        """A field of SITE.LIST."""
+        with self.leader().client() as client:
+            words = ask(client, [("SITE.LIST",)])[0][0]
+        return words[words.index(name.encode()) + 1]
+
+    def restart(self):
+        """kill -9 of all nodes."""
+        self.kill()
+        self.start()
 
 
 def stored_sites(program=None):

@@ -304,24 +304,20 @@ class Hints(SitesCase):
         deliver(east)
         with cut(west), east.client() as client:
             east.ask_all([("INCR", "s:n")] * 3000)   # one hint
-            for first in range(0, 100000, 50):
-                replies = client.pipeline([("SET", f"s:{first + i}", 1) for i in range(50)])
-                if replies[-1].is_error():
-                    break
-            self.assertRegex(str(replies[-1]), "HINTSFULL")
-            write(east, "SET other 1; GET s:n")
+            for first in range(0, 3000, 50):
+                self.assertEqual(client.pipeline([("SET", f"s:{first + i}", 1) for i in range(50)]), [resp.OK] * 50)
+            east.leader().wait_log("hints are dropped")
             write(west, "INCR s:n; SITE.WAIT 0")
-            write(east, "CONFIG SET hints-max-size 64mb; INCR s:n")
+            write(east, "INCR s:n")
         settle(east, west)
-        self.assertEqual(west.ask_all([("GET", "s:n"), ("DBSIZE",)]), [b"3002", 3001 + first + replies.count(resp.OK)])
+        self.assertEqual(west.ask_all([("GET", "s:n"), ("DBSIZE",)]), [b"3002", 6001])
 
-    def test_a_full_site_evicts_no_covered_key_and_lets_changes_wait(self):
-        east, west = self.pair("--maxmemory-policy", "allkeys-lru", "--hints-max-size", "64mb")
-        east.ask_all([("SET", f"{prefix}{i}", bytes(1000)) for i in range(200) for prefix in ("s:", "other:")])
+    def test_a_full_site_lets_changes_wait(self):
+        east, west = self.pair("--hints-max-size", "64mb")
+        east.ask_all([("SET", f"s:{i}", bytes(1000)) for i in range(200)])
         deliver(east)
         east.ask("CONFIG", "SET", "maxmemory", 1)
-        self.assertTrue(eventually(lambda: east.call("SET", "a", 1).is_error() and east.ask("DBSIZE") <= 200, 60))
-        self.assertEqual(len(contents(east)), 200)
+        self.assertTrue(eventually(lambda: east.call("SET", "a", 1).is_error(), 60))
         west.ask("SET", "s:new", 1)
         self.assertEqual(west.ask("SITE.WAIT", 300), 0)
         write(east, "DEL s:0; SITE.WAIT 0; CONFIG SET maxmemory 0")

@@ -44,6 +44,15 @@ def rewrite_and_crash_all(load, site):
     site.restart()
 
 
+def drop_hints(load, site):
+    """Its partner cannot call it, and has no room for hints."""
+    partner, = (it for it in load.sites if it is not site)
+    with cut(site):
+        partner.ask("CONFIG", "SET", "hints-max-size", "2kb")
+        load.advance(60)
+        partner.ask("CONFIG", "SET", "hints-max-size", 0)
+
+
 def join_and_drain(load, site):
     if len(site.nodes) < NODES_MAX:
         joined = site.servers.add()
@@ -59,6 +68,7 @@ def suffer(load, draw):
     """Each fault once at each site, and half of them during a cut."""
     faults = [(fault, site) for site in load.sites for fault in (lose_messages, crash, rewrite_and_crash_all)]
     faults += [(join_and_drain, site) for site in load.sites if site.layout == "spread"]
+    faults += [(drop_hints, site) for site in load.sites]
     for fault, site in draw.sample(faults, len(faults)):
         unreachable = draw.choice(((), load.sites))
         print(f"{site.layout}: {fault.__name__}{' during a cut' if unreachable else ''}", flush=True)

@@ -58,7 +58,8 @@ class Refusals(SitesCase):
                               (link_to_port(port, "PREFIX", "x" * 2000), "1024"),
                               (("SITE._STORE", 1, 0, *link_to(east)[1:]), "only the server"),
                               (link_to_port(port, "PREFIX", "t:*"), "no pattern"), (link_to_port(port, "V2"), "syntax"),
-                              (("FEED.CREATE", "changes", "PREFIX", "*"), "no pattern"), (("SITE._RAISE", 1), "only the server"),
+                              (("FEED.CREATE", "changes", "PREFIX", "*"), "no pattern"), (("SITE._AMEND", 1, 1, 0, *link_to(east)[1:]), "only the server"),
+                              (("SITE.REJOIN", 1, 0, *link_to(east)[1:]), "only the other site"), (("SITE.PREFER",), "no site"),
                               (("HINTS", "AGE", "s:a"), "only the server"), (("SITE.WAIT", -1), "ERR"),
                               (("SITE.WAIT", 0), "no site"), (("SITE.UNLINK",), "no site")):
             self.refuses(east, words, reason)
@@ -76,9 +77,6 @@ class Refusals(SitesCase):
         self.refuses(third, link_to(east, "PREFIX", "t:"), "third")
         for terms in (), ("PREFIX", "a:"), ("PREFIX", "t:", "ALLOW-RACES"):
             self.refuses(west, link_to(east, *terms), "other prefixes")
-        west.ask("MSET", "t:old", 1, "other", 1)
-        self.refuses(west, link_to(east, "PREFIX", "t:"), "must have no keys")
-        west.ask("DEL", "t:old")
         west.ask("SITE.LINK", *east.gateway.address, "PREFIX", "t:", "PREFIX", PREFIX)
         deliver(east, west)
 
@@ -225,7 +223,8 @@ class Access(SitesCase):
         for rights in "~* +@read +@write", "~* +@all -@write", "~other:* +@all", "%R~* +@all":
             east.ask("ACL", "SETUSER", "limited", "reset", "on", "nopass", *rights.split())
             client.call("AUTH", "limited", "any")
-            for words in link_to(west), ("SITE.UNLINK",), ("SITE.HELLO", PREFIX, 0, 0), ("SITE.MERGE", PREFIX, 0, 0, 0, ""):
+            for words in (link_to(west), ("SITE.UNLINK",), ("SITE.HELLO", PREFIX, 0, 0), ("SITE.MERGE", PREFIX, 0, 0, 0, ""),
+                          ("SITE.PREFER",), ("SITE.REJOIN", 1, 0, *link_to(west)[1:], "V2", "EPOCH", 1, 2)):
                 self.refuses(client, words, "NOPERM")
         east.ask("ACL", "SETUSER", "limited", "reset", "on", "nopass", f"~{PREFIX}*", "+site.unlink")
         self.assertEqual(client.call("SITE.UNLINK"), resp.OK)
@@ -287,15 +286,14 @@ class Settings(SitesCase):
         self.assertTrue(eventually(lambda: east.ask("XLEN", "changes") == 1, 30))
 
     def test_the_list_shows_the_link_and_its_state(self):
-        def shown(name):
-            words = east.ask("SITE.LIST")[0]
-            return words[words.index(name) + 1]
-
         east, west = self.pair()
-        self.assertEqual([shown(name) for name in (b"prefixes", b"port", b"version")], [[b"s:"], west.gateway.address[1], 2])
-        self.assertTrue(eventually(lambda: shown(b"state") == b"up", 30))
+        self.assertEqual([east.shown(name) for name in ("prefixes", "port", "version", "comparison-due")],
+                         [[b"s:"], west.gateway.address[1], 2, 0])
+        self.assertTrue(eventually(lambda: east.shown("state") == b"up", 30))
+        with cut(west):
+            self.assertTrue(eventually(lambda: b"two seconds" in east.shown("error"), 30))
         west.gateway.close()
-        self.assertTrue(eventually(lambda: shown(b"state") == b"failing" and shown(b"error"), 30))
+        self.assertTrue(eventually(lambda: east.shown("state") == b"failing" and east.shown("error"), 30))
         east.ask("SITE.UNLINK")
         self.assertEqual(east.ask("SITE.LIST"), [])
 
@@ -383,7 +381,7 @@ class Ends(SitesCase):
 
     def test_no_change_leaves_before_its_beat_is_noted(self):
         east, west = self.pair()
-        west.gateway.change = lambda data: re.sub(rb"\*10\r\n(:\d+\r\n){10}", b"-TRYAGAIN no beat\r\n", data)
+        west.gateway.change = lambda data: re.sub(rb"\*22\r\n(:\d+\r\n){19}\$\d+\r\n.*\r\n(:\d+\r\n){2}", b"-TRYAGAIN no beat\r\n", data)
         east.ask("SET", "s:a", 1)
         self.assertEqual((east.ask("SITE.WAIT", 1500), west.ask("EXISTS", "s:a")), (0, 0))
         west.gateway.change = lambda data: data
@@ -419,10 +417,9 @@ class Ends(SitesCase):
             node.start()
             west.wait_ready()
             west.ask("INCR", "s:n")
-        node.wait_log("this site has been restored")
-        self.refuses(west, ("SITE.WAIT", 0), "no site")
-        self.assertEqual(east.ask("GET", "s:n"), b"5")
-        self.relink(east, west)
+        east.leader().wait_log("has gone back to older data")
+        settle(east, west)
+        self.assertEqual(east.ask("GET", "s:n"), b"6")
 
     def test_shutdown_with_pending_calls(self):
         (east, west), third = self.pair(), self.site()

@@ -84,7 +84,8 @@ class Paths:
         docs = self.connect()
         docs.call("HELLO", 3)
         itself = ["127.0.0.1", self.server.port, "PREFIX", "never"]
-        fixed = {"site.link": itself, "site._store": [1, 0, *itself]}
+        fixed = {"site.link": itself, "site._store": [1, 0, *itself], "site.rejoin": [1, 0, *itself],
+                 "site._amend": [1, 1, 0, *itself]}
         requests = [[name, *fixed[name]] if name in fixed else command_docs.request(name, arguments, random.Random(1), KEYS)
                     for name, arguments in command_docs.read(docs).items()
                     if name.split("|")[0] not in ("auth", "hello", "quit", "reset", "health", "sentinel")]

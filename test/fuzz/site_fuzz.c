@@ -116,6 +116,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
               strstr(merged.refusal, "cannot store"));
     (void)gf_site_confirm(site_key(&sites[0], KEY), gf_site_bytes(&receipt));
 
+    message.size = 0;
+    gf_site_check_read(site_key(&sites[0], KEY), GF_SITE_MERGES, &message);
+    bytes_change(&message, data, size);
+    (void)gf_site_check(site_key(&sites[1], KEY), gf_site_bytes(&message));
+
     for (uint8_t i = 0; i < 2; i++)
         history_write(&sites[i], data[i] >> 3);
     site_settle(&sites[0], &sites[1]);

@@ -39,6 +39,17 @@ static struct gf_keyspace *key_keyspace(struct gf_site_key *key, enum gf_site_db
     return space->find(space, db, key->name);
 }
 
+static bool key_is_dropped(struct gf_site_key *key, uint64_t item)
+{
+    const struct site_fixture *site = SITE_OF(key, key);
+
+    for (size_t at = 0; at < site->dropped.size; at += sizeof(item)) {
+        if (memcmp(site->dropped.data + at, &item, sizeof(item)) == 0)
+            return true;
+    }
+    return item % 100 < site->error_percent;
+}
+
 static void event_note(struct gf_events *events, struct gf_exec *x, uint32_t classes,
                        const char *name, uint32_t db, struct gf_bytes key)
 {
@@ -61,6 +72,7 @@ void site_fixture_init(struct site_fixture *site, uint8_t number)
     *site = (struct site_fixture){
         .key = {.site = number,
                 .version = GF_SITE_VERSION,
+                .is_dropped = key_is_dropped,
                 .run = key_run,
                 .keyspace = key_keyspace},
     };
@@ -81,6 +93,7 @@ void site_fixture_deinit(struct site_fixture *site)
     gf_buf_deinit(&site->events);
     gf_buf_deinit(&site->changed);
     gf_buf_deinit(&site->answer);
+    gf_buf_deinit(&site->dropped);
 }
 
 void site_fixture_reset(struct site_fixture *site, uint64_t now_ms)
@@ -90,6 +103,10 @@ void site_fixture_reset(struct site_fixture *site, uint64_t now_ms)
     site->exec.now_ms = now_ms;
     site->exec.seed = 1;
     site->events.size = site->changed.size = 0;
+    site->key.yields = site->key.site == 1;
+    site->key.evicted_stamp = GF_STAMP_NEVER;
+    site->key.epoch_ms = 0;
+    site_forget(site);
 }
 
 struct gf_site_key *site_key(struct site_fixture *site, struct gf_bytes name)
@@ -237,7 +254,9 @@ bool site_send(struct site_fixture *from, struct site_fixture *to)
             from->message_max = message.size;
         merged = gf_site_merge(site_key(to, key->name), gf_site_bytes(&message));
         to->lost_count += merged.lost_count;
-        if (!merged.refusal)
+        if (merged.wants_value)
+            gf_site_resend(key, merged.resend_ms);
+        else if (!merged.refusal)
             (void)gf_site_confirm(key, gf_site_bytes(&receipt));
         else if (!merged.is_early)
             gf_panic(__FILE__, __LINE__, merged.refusal);
@@ -246,6 +265,41 @@ bool site_send(struct site_fixture *from, struct site_fixture *to)
     gf_buf_deinit(&message);
     gf_buf_deinit(&receipt);
     return has_work;
+}
+
+void site_drop(struct site_fixture *site, struct gf_bytes name)
+{
+    uint64_t stamp = gf_site_drop(site_key(site, name), &site->dropped);
+
+    site->key.dropped_stamp = gf_stamp_max(site->key.dropped_stamp, stamp);
+}
+
+void site_forget(struct site_fixture *site)
+{
+    site->dropped.size = 0;
+    site->key.dropped_stamp = GF_STAMP_NEVER;
+}
+
+void site_evict(struct site_fixture *site, struct gf_bytes name)
+{
+    uint64_t stamp = gf_site_evicted(site_key(site, name));
+
+    site->key.evicted_stamp = gf_stamp_max(site->key.evicted_stamp, stamp);
+    gf_site_run_plain(&site->key, GF_SITE_DATA, "DEL");
+}
+
+void site_compare(struct site_fixture *from, struct site_fixture *to, struct gf_bytes name,
+                  enum gf_site_role role)
+{
+    struct gf_buf check = {0};
+    struct gf_site_merged checked;
+
+    gf_site_check_read(site_key(from, name), role, &check);
+    checked = gf_site_check(site_key(to, name), gf_site_bytes(&check));
+    GF_ASSERT(!checked.refusal);
+    if (checked.wants_value)
+        (void)gf_site_adopt(&from->key, role);
+    gf_buf_deinit(&check);
 }
 
 void site_settle(struct site_fixture *a, struct site_fixture *b)
@@ -269,25 +323,30 @@ static uint64_t string_digest(struct gf_bytes string, uint64_t seed)
     return gf_keyspace_hash(seed, string);
 }
 
+uint64_t site_key_digest(struct site_fixture *site, enum gf_site_db db, struct gf_bytes name)
+{
+    const struct gf_object *object = gf_site_find(site_key(site, name), db);
+    const struct gf_type *type = object ? site->exec.context.types[gf_object_type(object)] : NULL;
+    char text[GF_I64_TEXT_MAX];
+    uint64_t seed;
+
+    if (!object)
+        return 0;
+    seed = gf_keyspace_hash(gf_object_expire_ms(object) + type->id, name);
+    if (type->id == GF_TYPE_STRING)
+        return string_digest(gf_string_bytes(object, text), seed);
+    if (type->digest)
+        return seed + type->digest(object, seed);
+    return gf_keyspace_hash(seed, gf_object_bytes(object));
+}
+
 uint64_t site_digest(struct site_fixture *site, enum gf_site_db db)
 {
     struct gf_buf names = {0};
-    struct gf_loader keys = site_names(site, db, &names);
     uint64_t digest = 0;
 
-    while (gf_loader_left(&keys) > 0) {
-        const struct gf_object *object = gf_site_find(site_key(site, gf_load_bytes(&keys)), db);
-        const struct gf_type *type = site->exec.context.types[gf_object_type(object)];
-        uint64_t seed = gf_keyspace_hash(gf_object_expire_ms(object) + type->id, site->key.name);
-        char text[GF_I64_TEXT_MAX];
-
-        if (type->id == GF_TYPE_STRING)
-            digest += string_digest(gf_string_bytes(object, text), seed);
-        else if (type->digest)
-            digest += seed + type->digest(object, seed);
-        else
-            digest += gf_keyspace_hash(seed, gf_object_bytes(object));
-    }
+    for (struct gf_loader keys = site_names(site, db, &names); gf_loader_left(&keys) > 0;)
+        digest += site_key_digest(site, db, gf_load_bytes(&keys));
     gf_buf_deinit(&names);
     return digest;
 }

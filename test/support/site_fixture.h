@@ -14,6 +14,9 @@ struct site_fixture {
     size_t message_max;       /* the largest message of site_send, in bytes */
     struct gf_buf events;     /* names of the events of the data, each with a space behind it */
 
+    struct gf_buf dropped;  /* the filter: its items */
+    uint32_t error_percent; /* of other items, for which it says yes */
+
     /* The fixture's own: */
     struct gf_site_key key;
     struct gf_buf changed; /* names of keys */
@@ -44,8 +47,21 @@ struct gf_loader site_names(struct site_fixture *site, enum gf_site_db db, struc
 /* site_send - reads, merges and confirms one message for each key. false: there was none. */
 bool site_send(struct site_fixture *from, struct site_fixture *to);
 
+/* site_drop - drops the key's hint into the filter. site_forget - empties that. */
+void site_drop(struct site_fixture *site, struct gf_bytes name);
+void site_forget(struct site_fixture *site);
+
+/* site_evict - the key must be there. */
+void site_evict(struct site_fixture *site, struct gf_bytes name);
+
+/* site_compare - checks one key of `from` at the other site, as a comparison does. */
+void site_compare(struct site_fixture *from, struct site_fixture *to, struct gf_bytes name,
+                  enum gf_site_role role);
+
 /* site_settle - sends in both directions until nothing is left. */
 void site_settle(struct site_fixture *a, struct site_fixture *b);
 
-/* site_digest - of all keys, values and deadlines in a database; 0 if it is empty. */
+/* site_digest - of all keys, values and deadlines in a database; 0 if it is empty.
+ * site_key_digest - the same for one key. */
 uint64_t site_digest(struct site_fixture *site, enum gf_site_db db);
+uint64_t site_key_digest(struct site_fixture *site, enum gf_site_db db, struct gf_bytes name);

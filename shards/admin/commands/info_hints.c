@@ -12,6 +12,7 @@ static void figures_add(struct gf_hint_figures *sum, const struct gf_hint_figure
     sum->keys_count += more->keys_count;
     sum->size += more->size;
     sum->delivered_count += more->delivered_count;
+    sum->dropped_count += more->dropped_count;
     sum->conflicts_count += more->conflicts_count;
     if (more->oldest_ms != 0 && (sum->oldest_ms == 0 || more->oldest_ms < sum->oldest_ms))
         sum->oldest_ms = more->oldest_ms;
@@ -74,6 +75,8 @@ static void destination_write(const struct gf_report *report, uint32_t index, st
                    it.keys_count, it.size, gf_survey_limit(report->worker), lag_ms(report, &it));
     gf_text_format(text, ",delivered=%" PRIu64 ",conflicts=%" PRIu64 ",failing=%d",
                    it.delivered_count, it.conflicts_count, it.error[0] != '\0');
+    if (index == GF_SITE_INDEX)
+        gf_text_format(text, ",dropped=%" PRIu64, it.dropped_count);
     if (index != GF_SITE_INDEX && shows_names(report))
         field_write(text, "stream", gf_hints_destination(report->worker, index)->stream);
     if (it.error[0] && shows_names(report))

@@ -1,24 +1,26 @@
-/* SITE.LINK, SITE.UNLINK, SITE.WAIT and SITE.LIST. services/courier/ has what the sites say to each
- * other. */
+/* The commands that make, change, watch and end a link. services/courier/ has what the sites say to
+ * each other. */
 #include "core/text.h"
 #include "shards/admin/commands/destination_edit.h"
 #include "shards/admin/commands/reply_field.h"
 #include "shards/execution/dispatch/session.h"
-#include "shards/services/courier/site_courier.h"
 #include "shards/services/courier/site_link.h"
 #include "shards/storage/hints/hints.h"
 #include "shards/storage/hints/linked_key.h"
 #include "shards/worker.h"
 
-#define STORE_HEAD_WORDS 3u /* the name, the link's number and the side */
-#define LINE_HEAD_WORDS 2u  /* of a destination: its index and its number */
+#define LINK_HEAD_WORDS 2u /* before the arguments of SITE.LINK: the link's number and the side */
+#define SILENCE_NS (2 * GF_SECOND_NS) /* twice the time between two contacts */
+#define LIST_NS GF_SECOND_NS          /* for which SITE.LIST waits for this site's facts */
 
 /* ---- commands that wait for a courier -------------------------------------------------------- */
+
+enum call_kind { CALL_LINK, CALL_PREFER, CALL_WAIT, CALL_LIST };
 
 struct site_call {
     struct gf_fanout_command fanout; /* first */
     struct gf_courier courier;
-    bool links; /* it is SITE.LINK, and not SITE.WAIT */
+    enum call_kind kind;
     uint64_t end_ns;
     bool has_succeeded;
 };
@@ -36,9 +38,67 @@ static void call_run(struct gf_courier *courier)
     struct site_call *call = gf_container(courier, struct site_call, courier);
     const struct gf_fanout_command *fanout = &call->fanout;
 
-    call->has_succeeded =
-        call->links ? gf_site_link_open(courier, fanout->words + 1, fanout->words_count - 1)
-                    : gf_site_link_await(courier);
+    switch (call->kind) {
+    case CALL_LINK:
+        call->has_succeeded =
+            gf_site_link_open(courier, fanout->words + 1, fanout->words_count - 1);
+        break;
+    case CALL_PREFER:
+        call->has_succeeded = gf_site_link_prefer(courier);
+        break;
+    case CALL_WAIT:
+        call->has_succeeded = gf_site_link_await(courier);
+        break;
+    case CALL_LIST:
+        call->has_succeeded = !gf_site_link_is_owed(courier);
+        break;
+    }
+}
+
+/* As this core's courier sees it. */
+static const char *state_of(const struct gf_worker *worker, bool is_owed, const char **ret_error)
+{
+    const struct gf_courier *courier = &worker->couriers->carriers[GF_SITE_INDEX];
+
+    *ret_error = worker->hints->figures[GF_SITE_INDEX].error;
+    if (worker->view.role != GF_ROLE_LEADER)
+        return "following";
+    if (courier->is_undecided)
+        return "undecided";
+    if (!**ret_error && courier->contact_ns != 0 &&
+        worker->core->now_ns > courier->contact_ns + SILENCE_NS)
+        *ret_error = "the other site has not answered for two seconds";
+    if (**ret_error)
+        return "failing";
+    if (courier->contact_ns == 0)
+        return "connecting";
+    return is_owed ? "copying" : "up";
+}
+
+static void list_reply(const struct gf_worker *worker, bool is_owed, struct gf_reply *reply)
+{
+    const struct gf_destination *site = gf_hints_destination(worker, GF_SITE_INDEX);
+    const char *error;
+
+    gf_reply_array(reply, site != NULL);
+    if (!site)
+        return;
+    gf_reply_map(reply, 9);
+    gf_reply_field_text(reply, "host", site->address.host);
+    gf_reply_field_int(reply, "port", site->address.port);
+    gf_reply_bulk_text(reply, "prefixes");
+    gf_reply_array(reply, site->prefixes_count);
+    for (uint32_t i = 0; i < site->prefixes_count; i++)
+        gf_reply_bulk(reply, site->prefixes[i]);
+    gf_reply_bulk_text(reply, "tls");
+    gf_reply_bool(reply, site->needs_tls);
+    gf_reply_bulk_text(reply, "allow-races");
+    gf_reply_bool(reply, site->allows_races);
+    gf_reply_field_int(reply, "version", site->version);
+    gf_reply_field_text(reply, "state", state_of(worker, is_owed, &error));
+    gf_reply_field_text(reply, "error", error);
+    gf_reply_bulk_text(reply, "comparison-due");
+    gf_reply_bool(reply, is_owed && worker->view.role == GF_ROLE_LEADER);
 }
 
 static void call_ended(struct gf_timer *timer)
@@ -52,22 +112,25 @@ static void call_answer(struct gf_fanout_command *fanout, struct gf_reply *reply
     struct gf_bytes error = gf_bytes_of(call->courier.error);
 
     (void)gf_text_take(&error, "ERR "); /* of a command that the courier has run */
-    if (error.size > 0 || (call->links && !call->has_succeeded))
+    if (call->kind == CALL_LIST)
+        list_reply(fanout->worker, !call->has_succeeded, reply);
+    else if (error.size > 0 || (call->kind != CALL_WAIT && !call->has_succeeded))
         gf_linked_key_reply_refusal(reply, error.data);
-    else if (call->links)
+    else if (call->kind != CALL_WAIT)
         gf_reply_ok(reply);
     else
         gf_reply_int(reply, call->has_succeeded);
 }
 
 /* The courier begins in the core's next turn. */
-static struct site_call *call_start(struct gf_exec *x)
+static struct site_call *call_start(struct gf_exec *x, enum call_kind call_kind)
 {
     static const struct gf_fanout_command_kind kind = {.size = sizeof(struct site_call),
                                                        .answer = call_answer};
     struct site_call *call =
         gf_container(gf_fanout_command_create(x, &kind), struct site_call, fanout);
 
+    call->kind = call_kind;
     call->end_ns = UINT64_MAX;
     call->fanout.rest.fired = call_ended;
     call->courier = (struct gf_courier){
@@ -90,8 +153,7 @@ static void site_link(struct gf_exec *x)
     }
     if (!gf_destination_edit_permits(x, &site))
         return;
-    call = call_start(x);
-    call->links = true;
+    call = call_start(x, CALL_LINK);
     gf_fanout_command_keep_words(&call->fanout, x);
 }
 
@@ -102,33 +164,72 @@ static void site_wait(struct gf_exec *x)
 
     if (!gf_args_finish(x->args, x->reply))
         return;
-    call = call_start(x);
+    call = call_start(x, CALL_WAIT);
     if (timeout_ms != 0)
         call->end_ns = call->fanout.worker->core->now_ns + timeout_ms * 1000000u;
 }
 
+static bool link_permits(struct gf_exec *x)
+{
+    const struct gf_destination *site =
+        gf_hints_destination(gf_session_of(x)->worker, GF_SITE_INDEX);
+
+    return !site || !gf_session_of(x)->conn->limits || gf_destination_edit_permits(x, site);
+}
+
+static void site_prefer(struct gf_exec *x)
+{
+    if (link_permits(x))
+        (void)call_start(x, CALL_PREFER);
+}
+
+static void site_list(struct gf_exec *x)
+{
+    struct site_call *call = call_start(x, CALL_LIST);
+
+    call->end_ns = call->fanout.worker->core->now_ns + LIST_NS;
+}
+
 /* ---- edits ----------------------------------------------------------------------------------- */
 
-static const char *site_add(struct gf_destination_edit *edit)
+/* The command has the words of a link from `first` on. */
+static const char *site_put(struct gf_destination_edit *edit, uint32_t first)
 {
-    const struct gf_bytes *words = edit->shared.fanout.words;
-    uint32_t count = edit->shared.fanout.words_count;
+    const struct gf_bytes *words = edit->shared.fanout.words + first;
+    uint32_t count = edit->shared.fanout.words_count - first;
     struct gf_destination site;
     const char *error =
-        gf_destination_parse_site(words + STORE_HEAD_WORDS, count - STORE_HEAD_WORDS, &site);
+        gf_destination_parse_site(words + LINK_HEAD_WORDS, count - LINK_HEAD_WORDS, &site);
 
-    if (error || !gf_bytes_parse_u64(words[1], &site.number))
+    if (error || !gf_bytes_parse_u64(words[0], &site.number) || site.number > INT64_MAX)
         return error ?: "ERR syntax error";
-    if (edit->old->all[GF_SITE_INDEX].number != 0)
-        return "ERR this site was linked meanwhile";
     if (gf_source_clock_is_on(&edit->keeper->source_clock))
         return "ERR a site cannot be linked under REPLICAOF or import-mode";
-    for (uint32_t feeds = edit->old->defined; feeds != 0;) {
+    for (uint32_t feeds = edit->old->defined & GF_ALL_FEEDS; feeds != 0;) {
         if (gf_destination_has_prefix_of(&site, edit->old->all[gf_destinations_pop(&feeds)].stream))
             return "ERR a link cannot cover the stream of a feed";
     }
-    gf_destination_edit_put(edit, GF_SITE_INDEX, site.number, words + 2, count - 2);
+    gf_destination_edit_put(edit, GF_SITE_INDEX, site.number, words + 1, count - 1);
     return NULL;
+}
+
+static const char *site_add(struct gf_destination_edit *edit)
+{
+    if (edit->old->all[GF_SITE_INDEX].number != 0)
+        return "ERR this site was linked meanwhile";
+    return edit->keeper->record.on ? site_put(edit, 1)
+                                   : "ERR a site needs a log: --durability must not be none";
+}
+
+static const char *site_replace(struct gf_destination_edit *edit)
+{
+    const struct gf_destination *site = &edit->old->all[GF_SITE_INDEX];
+    uint64_t hash;
+
+    if (!gf_bytes_parse_u64(edit->shared.fanout.words[1], &hash) || site->number == 0 ||
+        hash != site->hash)
+        return "ERR the link has changed meanwhile";
+    return site_put(edit, 2);
 }
 
 static void own_edit_start(struct gf_exec *x, gf_destination_editor *editor)
@@ -144,25 +245,24 @@ static void site_store(struct gf_exec *x)
     own_edit_start(x, site_add);
 }
 
-static const char *version_raise(struct gf_destination_edit *edit)
+static void site_amend(struct gf_exec *x)
 {
-    const struct gf_destination *site = &edit->old->all[GF_SITE_INDEX];
-    struct gf_bytes words[GF_DESTINATION_WORDS_MAX + STORE_HEAD_WORDS + 1];
-    uint32_t count = site->words_count - LINE_HEAD_WORDS;
-    uint64_t number;
-
-    if (!gf_bytes_parse_u64(edit->shared.fanout.words[1], &number) || number == 0 ||
-        number != site->number || count >= GF_COUNT(words))
-        return "ERR this site has no such link";
-    memcpy(words, site->words + LINE_HEAD_WORDS, count * sizeof(*words));
-    words[count] = GF_BYTES("V2");
-    gf_destination_edit_put(edit, GF_SITE_INDEX, number, words, count + (site->version == 1));
-    return NULL;
+    own_edit_start(x, site_replace);
 }
 
-static void site_raise(struct gf_exec *x)
+static void site_rejoin(struct gf_exec *x)
 {
-    own_edit_start(x, version_raise);
+    const uint32_t first = 1 + LINK_HEAD_WORDS;
+    struct gf_destination site;
+    const char *error =
+        gf_destination_parse_site(x->args->words + first, x->args->count - first, &site);
+
+    if (error || site.version == 1 || site.epoch_ms == 0 || !gf_site_role_yields(site.role) ||
+        site.epoch_ms > x->now_ms + GF_SITE_AHEAD_MS ||
+        !gf_destination_has_prefix_of(&site, site.home))
+        gf_reply_error_text(x->reply, error ?: "ERR only the other site sends this: see SITE.LINK");
+    else if (gf_destination_edit_permits(x, &site))
+        gf_destination_edit_start(x, site_add);
 }
 
 static const char *site_remove(struct gf_destination_edit *edit)
@@ -173,54 +273,27 @@ static const char *site_remove(struct gf_destination_edit *edit)
 
 static void site_unlink(struct gf_exec *x)
 {
-    const struct gf_destination *site =
-        gf_hints_destination(gf_session_of(x)->worker, GF_SITE_INDEX);
-
-    if (!site || !gf_session_of(x)->conn->limits || gf_destination_edit_permits(x, site))
+    if (link_permits(x))
         gf_destination_edit_start(x, site_remove);
-}
-
-/* ---- SITE.LIST ------------------------------------------------------------------------------- */
-
-static void site_list(struct gf_exec *x)
-{
-    const struct gf_worker *worker = gf_session_of(x)->worker;
-    const struct gf_destination *site = gf_hints_destination(worker, GF_SITE_INDEX);
-    const char *error = worker->hints->figures[GF_SITE_INDEX].error;
-    struct gf_reply *reply = x->reply;
-
-    gf_reply_array(reply, site != NULL);
-    if (!site)
-        return;
-    gf_reply_map(reply, 8);
-    gf_reply_field_text(reply, "host", site->address.host);
-    gf_reply_field_int(reply, "port", site->address.port);
-    gf_reply_bulk_text(reply, "prefixes");
-    gf_reply_array(reply, site->prefixes_count);
-    for (uint32_t i = 0; i < site->prefixes_count; i++)
-        gf_reply_bulk(reply, site->prefixes[i]);
-    gf_reply_bulk_text(reply, "tls");
-    gf_reply_bool(reply, site->needs_tls);
-    gf_reply_bulk_text(reply, "allow-races");
-    gf_reply_bool(reply, site->allows_races);
-    gf_reply_field_int(reply, "version", site->version);
-    gf_reply_field_text(reply, "state", gf_site_courier_state(worker));
-    gf_reply_field_text(reply, "error", error);
 }
 
 /* clang-format off */
 #define OPTION(text, word) \
     {.name = (text), .type = GF_ARG_TOKEN, .token = (word), .flags = GF_ARG_OPTIONAL}
 
+#define NUMBER(text) {.name = (text), .type = GF_ARG_INTEGER}
+#define LINK_ARGS \
+    {.name = "host", .type = GF_ARG_STRING}, NUMBER("port"), \
+    {.name = "prefix", .type = GF_ARG_STRING, .token = "PREFIX", \
+     .flags = GF_ARG_MULTIPLE | GF_ARG_MULTIPLE_TOKEN}, \
+    OPTION("tls", "TLS"), OPTION("allow-races", "ALLOW-RACES")
+
 static const struct gf_command commands[] = {
     {
         .name = "SITE.LINK", .run = site_link, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = -5,
         .since = "8.0.0", .group = "server", .complexity = "O(N), N = keys",
         .summary = "Shares the keys with some prefixes with another site. Both take writes.",
-        GF_ARGS({.name = "host", .type = GF_ARG_STRING}, {.name = "port", .type = GF_ARG_INTEGER},
-                {.name = "prefix", .type = GF_ARG_STRING, .token = "PREFIX",
-                 .flags = GF_ARG_MULTIPLE | GF_ARG_MULTIPLE_TOKEN},
-                OPTION("tls", "TLS"), OPTION("allow-races", "ALLOW-RACES")),
+        GF_ARGS(LINK_ARGS),
     },
     {
         .name = "SITE.UNLINK", .run = site_unlink, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = 1,
@@ -234,25 +307,32 @@ static const struct gf_command commands[] = {
         GF_ARGS({.name = "timeout", .type = GF_ARG_INTEGER}),
     },
     {
-        .name = "SITE.LIST", .run = site_list, .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT, .arity = 1,
-        .since = "8.0.0", .group = "server", .complexity = "O(N), N = prefixes",
+        .name = "SITE.LIST", .run = site_list, .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_NO_MULTI,
+        .arity = 1, .since = "8.0.0", .group = "server", .complexity = "O(N), N = prefixes",
         .summary = "The link to the other site, and its state.",
     },
     {
-        .name = "SITE._RAISE", .run = site_raise, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = 2,
+        .name = "SITE.PREFER", .run = site_prefer, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = 1,
         .since = "8.0.0", .group = "server", .complexity = "O(1)",
-        .summary = "Internal. Both sites of the link have been updated.",
-        GF_ARGS({.name = "link", .type = GF_ARG_INTEGER}),
+        .summary = "This site's keys are to replace those of the other site.",
+    },
+    {
+        .name = "SITE.REJOIN", .run = site_rejoin, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = -7,
+        .since = "8.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "Sent by the other site: gives a site that has come back empty its link again.",
+        GF_ARGS(NUMBER("link"), NUMBER("side"), LINK_ARGS),
+    },
+    {
+        .name = "SITE._AMEND", .run = site_amend, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = -8,
+        .since = "8.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "Internal. Changes the link.",
+        GF_ARGS(NUMBER("hash"), NUMBER("link"), NUMBER("side"), LINK_ARGS),
     },
     {
         .name = "SITE._STORE", .run = site_store, .flags = GF_DESTINATION_EDIT_FLAGS, .arity = -7,
         .since = "8.0.0", .group = "server", .complexity = "O(1)",
         .summary = "Internal. The last step of SITE.LINK.",
-        GF_ARGS({.name = "link", .type = GF_ARG_INTEGER}, {.name = "side", .type = GF_ARG_INTEGER},
-                {.name = "host", .type = GF_ARG_STRING}, {.name = "port", .type = GF_ARG_INTEGER},
-                {.name = "prefix", .type = GF_ARG_STRING, .token = "PREFIX",
-                 .flags = GF_ARG_MULTIPLE | GF_ARG_MULTIPLE_TOKEN},
-                OPTION("tls", "TLS"), OPTION("allow-races", "ALLOW-RACES")),
+        GF_ARGS(NUMBER("link"), NUMBER("side"), LINK_ARGS),
     },
 };
 /* clang-format on */

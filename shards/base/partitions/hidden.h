@@ -16,6 +16,7 @@ enum gf_hidden {
     /* From GF_RELEASE_SITE_VERSION on. See enum gf_site_db. */
     GF_HIDDEN_ORDER,
     GF_HIDDEN_DRAFT,
+    GF_HIDDEN_GAPS, /* storage/hints/gaps.h */
     GF_HIDDEN_COUNT
 };
 

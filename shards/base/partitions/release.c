@@ -33,7 +33,8 @@ static const struct gf_novelty novelties[] = {
     {.name = "xtrim", .version = GF_RELEASE_GAP_VERSION, .applies = has_gap},
     {.name = "site._bloom", .version = GF_RELEASE_SITE_VERSION},
     {.name = "site._list", .version = GF_RELEASE_SITE_VERSION},
-    {.name = "site._raise", .version = GF_RELEASE_SITE_VERSION},
+    {.name = "site._amend", .version = GF_RELEASE_SITE_VERSION},
+    {.name = "site.rejoin", .version = GF_RELEASE_SITE_VERSION},
     {0},
 };
 

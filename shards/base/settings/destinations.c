@@ -6,11 +6,13 @@
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "core/text.h"
+#include "modules/sites/sites.h"
 #include "shards/base/settings/definition.h"
 #include "shards/base/settings/notify_flags.h"
 
 #define LENGTH_DEFAULT 1000000u
-#define HEAD_WORDS 2u /* the index and the number */
+#define EPOCH_MS_MAX (UINT64_C(1) << 43) /* fits a stamp */
+#define HEAD_WORDS 2u                    /* the index and the number */
 
 static const char *prefix_add(struct gf_destination *destination, struct gf_bytes prefix)
 {
@@ -78,33 +80,123 @@ static int prefix_compare(const void *a, const void *b)
     return gf_bytes_compare(*(const struct gf_bytes *)a, *(const struct gf_bytes *)b);
 }
 
+static struct gf_source_address address_parse(const struct gf_bytes *words)
+{
+    int64_t port;
+
+    return gf_bytes_parse_i64(words[1], &port) ? gf_source_address_of(words[0], port)
+                                               : (struct gf_source_address){0};
+}
+
+/* Returns how many words the option has; 0 if it is none that the server adds. */
+static uint32_t own_option_parse(struct gf_destination *site, const struct gf_bytes *words,
+                                 uint32_t count)
+{
+    uint64_t role;
+
+    site->has_own_options = true;
+    if (gf_bytes_is(words[0], "ALL-CONDITIONS"))
+        return site->refuses_all_conditions = true;
+    if (gf_bytes_is(words[0], "V2")) {
+        site->version = 2;
+        return 1;
+    }
+    if (count >= 2 && gf_bytes_is(words[0], "HOME")) {
+        site->home = words[1];
+        return 2;
+    }
+    if (count >= 4 && gf_bytes_is(words[0], "RETURN")) {
+        site->return_address = address_parse(words + 1);
+        site->return_needs_tls = gf_bytes_is(words[3], "1");
+        return 4;
+    }
+    if (count < 3 || !gf_bytes_is(words[0], "EPOCH") ||
+        !gf_bytes_parse_u64(words[1], &site->epoch_ms) || site->epoch_ms >= EPOCH_MS_MAX ||
+        !gf_bytes_parse_u64(words[2], &role) || role > GF_SITE_YIELDS_SHARED)
+        return 0;
+    site->role = (uint8_t)role;
+    return 3;
+}
+
 const char *gf_destination_parse_site(const struct gf_bytes *words, uint32_t count,
                                       struct gf_destination *ret_site)
 {
     const char *error = NULL;
-    int64_t port;
 
     *ret_site = (struct gf_destination){.version = 1};
-    if (count >= 2 && gf_bytes_parse_i64(words[1], &port))
-        ret_site->address = gf_source_address_of(words[0], port);
+    if (count >= 2)
+        ret_site->address = address_parse(words);
     if (ret_site->address.port == 0)
         return "ERR invalid host or port";
-    for (uint32_t i = 2; i < count && !error; i++) {
+    for (uint32_t i = 2, taken = 1; i < count && !error; i += taken, taken = 1) {
         if (gf_bytes_is(words[i], "TLS"))
             ret_site->needs_tls = true;
         else if (gf_bytes_is(words[i], "ALLOW-RACES"))
             ret_site->allows_races = true;
-        else if (gf_bytes_is(words[i], "ALL-CONDITIONS"))
-            ret_site->refuses_all_conditions = true;
-        else if (gf_bytes_is(words[i], "V2"))
-            ret_site->version = 2;
-        else if (gf_bytes_is(words[i], "PREFIX") && ++i < count)
-            error = prefix_add(ret_site, words[i]);
-        else
+        else if (gf_bytes_is(words[i], "PREFIX") && i + 1 < count)
+            error = prefix_add(ret_site, words[++i]);
+        else if ((taken = own_option_parse(ret_site, words + i, count - i)) == 0)
             error = "ERR syntax error";
     }
     qsort(ret_site->prefixes, ret_site->prefixes_count, sizeof(struct gf_bytes), prefix_compare);
+    if (!ret_site->home.data)
+        ret_site->home = ret_site->prefixes[0];
     return error || ret_site->prefixes_count > 0 ? error : "ERR a link needs at least one PREFIX";
+}
+
+static void word_add(struct gf_site_words *words, struct gf_bytes word)
+{
+    GF_ASSERT(words->count < GF_COUNT(words->all));
+    words->all[words->count++] = word;
+}
+
+static void number_add(struct gf_site_words *words, uint64_t number)
+{
+    GF_ASSERT(words->numbers_count < GF_COUNT(words->numbers));
+    word_add(words, gf_bytes_of_u64(words->numbers[words->numbers_count++], number));
+}
+
+static void own_options_spell(const struct gf_destination *site, struct gf_site_words *words)
+{
+    if (site->version > 1)
+        word_add(words, GF_BYTES("V2"));
+    if (site->refuses_all_conditions)
+        word_add(words, GF_BYTES("ALL-CONDITIONS"));
+    if (!gf_bytes_equal(site->home, site->prefixes[0])) {
+        word_add(words, GF_BYTES("HOME"));
+        word_add(words, site->home);
+    }
+    if (site->return_address.port != 0) {
+        word_add(words, GF_BYTES("RETURN"));
+        word_add(words, gf_bytes_of(site->return_address.host));
+        number_add(words, site->return_address.port);
+        word_add(words, gf_bytes_of(site->return_needs_tls ? "1" : "0"));
+    }
+    if (site->epoch_ms != 0) {
+        word_add(words, GF_BYTES("EPOCH"));
+        number_add(words, site->epoch_ms);
+        number_add(words, site->role);
+    }
+}
+
+void gf_destination_spell_site(const struct gf_destination *site, struct gf_site_words *ret_words)
+{
+    struct gf_site_words *words = ret_words;
+
+    words->count = words->numbers_count = 0;
+    number_add(words, site->number);
+    number_add(words, site->side);
+    word_add(words, gf_bytes_of(site->address.host));
+    number_add(words, site->address.port);
+    for (uint32_t i = 0; i < site->prefixes_count; i++) {
+        word_add(words, GF_BYTES("PREFIX"));
+        word_add(words, site->prefixes[i]);
+    }
+    if (site->needs_tls)
+        word_add(words, GF_BYTES("TLS"));
+    if (site->allows_races)
+        word_add(words, GF_BYTES("ALLOW-RACES"));
+    own_options_spell(site, words);
 }
 
 const char *gf_destination_check_new(const struct gf_destination *destination)
@@ -116,8 +208,7 @@ const char *gf_destination_check_new(const struct gf_destination *destination)
             return "ERR a prefix is no pattern, so this one would cover only keys with a * in "
                    "their names: leave the * out";
     }
-    return destination->version > 1 || destination->refuses_all_conditions ? "ERR syntax error"
-                                                                           : NULL;
+    return destination->has_own_options ? "ERR syntax error" : NULL;
 }
 
 uint64_t gf_destination_terms(const struct gf_destination *site)
@@ -172,6 +263,8 @@ static bool line_add(struct gf_destinations *destinations, struct gf_definition 
     it->number = number;
     it->words = line->words;
     it->words_count = line->words_count;
+    for (uint32_t i = 0; i < it->words_count; i++)
+        it->hash = gf_hash64(it->words[i].data, it->words[i].size, it->hash);
     line->words = NULL;
     destinations->defined |= 1u << index;
     destinations->feeds_mark ^= index == GF_SITE_INDEX ? 0 : number;
@@ -252,5 +345,6 @@ uint32_t gf_destinations_covering(const struct gf_destinations *destinations, st
 bool gf_destinations_keep(const struct gf_destinations *destinations, struct gf_bytes key)
 {
     return gf_destinations_find_feed(destinations, key) ||
-           gf_destination_has_prefix_of(&destinations->all[GF_SITE_INDEX], key);
+           (destinations->all[GF_SITE_INDEX].version == 1 &&
+            gf_destination_has_prefix_of(&destinations->all[GF_SITE_INDEX], key));
 }

@@ -4,8 +4,13 @@
  *     feed INDEX NUMBER STREAM [OPTION ...];        the options of FEED.CREATE
  *     site INDEX NUMBER SIDE HOST PORT OPTION ...;  those of SITE.LINK. Both sites have the number
  *
- * The server adds two options to a link, once both sites understand them. V2 is its version of
- * modules/sites/. ALL-CONDITIONS refuses those races too that go-fish 0.3.0 let pass.
+ * The server adds options of its own to a link, once both sites understand them:
+ *
+ *     V2                     its version of modules/sites/
+ *     ALL-CONDITIONS         it refuses those races too that go-fish 0.3.0 let pass
+ *     HOME prefix            the key of its facts, if that is no longer the first prefix
+ *     RETURN host port tls   how the other site calls this one; tls is 1 or 0
+ *     EPOCH ms role          the link has begun anew then. Its number is the first one plus ms
  *
  * A key of database 0 is *covered* by the destinations that have one of its prefixes.
  */
@@ -26,6 +31,7 @@ struct gf_destination {
     uint64_t number;        /* tells it from others that have had its index; 0: there is none */
     struct gf_bytes *words; /* of its line; owned. The texts below point into them */
     uint32_t words_count;
+    uint64_t hash; /* of those */
     struct gf_bytes prefixes[GF_PREFIXES_MAX];
     uint32_t prefixes_count; /* at least 1 */
 
@@ -44,6 +50,20 @@ struct gf_destination {
     bool allows_races;
     bool refuses_all_conditions;
     uint8_t version;
+    struct gf_bytes home;
+    struct gf_source_address return_address; /* its port is 0 until the other site has told it */
+    bool return_needs_tls;
+    uint64_t epoch_ms;
+    uint8_t role;         /* enum gf_site_role, in the first comparison of the epoch */
+    bool has_own_options; /* some of those that the server adds */
+};
+
+/* The words of a link, from its number on. */
+struct gf_site_words {
+    struct gf_bytes all[GF_DESTINATION_WORDS_MAX + 8];
+    uint32_t count;
+    char numbers[6][GF_I64_TEXT_MAX];
+    uint32_t numbers_count;
 };
 
 struct gf_destinations {
@@ -69,6 +89,9 @@ const char *gf_destination_parse_feed(const struct gf_bytes *words, uint32_t cou
 const char *gf_destination_parse_site(const struct gf_bytes *words, uint32_t count,
                                       struct gf_destination *ret_site);
 
+/* gf_destination_spell_site - the result points into `site`, and into itself. */
+void gf_destination_spell_site(const struct gf_destination *site, struct gf_site_words *ret_words);
+
 /* gf_destination_check_new - an error for what only a stored destination may have; or NULL. */
 const char *gf_destination_check_new(const struct gf_destination *destination);
 
@@ -87,7 +110,8 @@ bool gf_destination_has_prefix_of(const struct gf_destination *destination, stru
 const struct gf_destination *gf_destinations_find_feed(const struct gf_destinations *destinations,
                                                        struct gf_bytes stream);
 
-/* gf_destinations_keep - this key of database 0 is never evicted: it is linked, or a stream. */
+/* gf_destinations_keep - this key of database 0 is never evicted: it is a stream, or has a link of
+ * version 1. */
 bool gf_destinations_keep(const struct gf_destinations *destinations, struct gf_bytes key);
 
 /* gf_destinations_covering - a set. It is empty for the stream of any feed. */

@@ -14,6 +14,11 @@ static inline int64_t gf_at_most(int64_t size, int64_t limit)
     return size < limit ? size : limit;
 }
 
+static inline uint64_t gf_greater(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
 static inline uint64_t gf_lesser(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;

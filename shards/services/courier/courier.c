@@ -62,12 +62,24 @@ void gf_courier_start(struct gf_courier *courier, void (*run)(struct gf_courier 
     gf_routines_start(routines_of(courier), &courier->routine, courier_main);
 }
 
+struct gf_destinations *gf_courier_copy_link(struct gf_courier *courier)
+{
+    struct gf_destinations *copy =
+        gf_destinations_create(gf_bytes_of(courier->worker->settings.hint_destinations));
+
+    courier->index = GF_SITE_INDEX;
+    courier->line_hash = copy->all[GF_SITE_INDEX].hash ?: 1;
+    return copy;
+}
+
 bool gf_courier_goes_on(const struct gf_courier *courier)
 {
     const struct gf_worker *worker = courier->worker;
     const struct gf_destination *destination = gf_hints_destination(worker, courier->index);
 
     if (courier->number != 0 && (!destination || destination->number != courier->number))
+        return false;
+    if (courier->line_hash != 0 && (!destination || destination->hash != courier->line_hash))
         return false;
     if (courier->is_wanted && !courier->is_wanted(courier))
         return false;
@@ -191,6 +203,7 @@ void gf_courier_end_round(struct gf_courier *courier, enum gf_courier_load load)
 
     if (courier->number != 0 && gf_courier_goes_on(courier))
         error_publish(courier);
+    memcpy(courier->last_error, courier->error, sizeof(courier->error));
     courier->error[0] = '\0';
     gf_buf_deinit(&courier->replies);
     if (load != GF_COURIER_IDLE)

@@ -15,6 +15,8 @@
 #define GF_HINTS_FLAGS                                                                             \
     (GF_WRITE | GF_INEXACT | GF_NOSCRIPT | GF_NO_MULTI | GF_NO_MONITOR | GF_NO_SLOWLOG)
 
+#define GF_SITE_LANES 3u /* couriers of one core whose rounds to the other site overlap */
+
 struct gf_courier {
     struct gf_routine routine;
     struct gf_worker *worker;
@@ -28,14 +30,17 @@ struct gf_courier {
     uint64_t busy_ns;    /* when it last had work */
     uint64_t failing_ns; /* since when its rounds fail; or 0 */
     bool has_warned;
-    bool has_had_contact, is_copying; /* for gf_site_courier_state */
+    uint64_t line_hash;    /* of its destination, which must stay the same; or 0 */
+    uint64_t contact_ns;   /* the last one with the other site; or 0 */
+    bool is_undecided;     /* at that contact: see gf_site_epoch_is_undecided */
     bool has_lost_partner; /* by its last answer, the other site may lack what it has confirmed */
 
     struct gf_self_client client;
     struct gf_chain commands; /* of the next pipeline */
     uint32_t commands_count;
-    struct gf_buf replies;           /* of the last one */
-    char error[GF_HINTS_ERROR_SIZE]; /* the first of this round; or empty */
+    struct gf_buf replies;                /* of the last one */
+    char error[GF_HINTS_ERROR_SIZE];      /* the first of this round; or empty */
+    char last_error[GF_HINTS_ERROR_SIZE]; /* ... of the round before */
 };
 
 struct gf_couriers {
@@ -44,10 +49,25 @@ struct gf_couriers {
     uint32_t ticks;
     struct gf_courier carriers[GF_DESTINATIONS_MAX];
     struct gf_courier sweeper;
+    struct gf_courier dropper, comparer;        /* of the link */
+    struct gf_courier lanes[GF_SITE_LANES - 1]; /* beside its carrier, while that is behind */
 };
+
+/* gf_couriers_lanes_count - that run, with the carrier. */
+static inline uint32_t gf_couriers_lanes_count(const struct gf_couriers *couriers)
+{
+    uint32_t count = 1;
+
+    for (uint32_t i = 0; i < GF_COUNT(couriers->lanes); i++)
+        count += gf_routine_runs(&couriers->lanes[i].routine);
+    return count;
+}
 
 /* gf_courier_start - it has its worker, and perhaps a destination or a client. All else is zero. */
 void gf_courier_start(struct gf_courier *courier, void (*run)(struct gf_courier *courier));
+
+/* gf_courier_copy_link - the courier ends when the link changes. The caller owns the copy. */
+struct gf_destinations *gf_courier_copy_link(struct gf_courier *courier);
 
 /* gf_courier_goes_on - the node takes writes, and the destination is still there. */
 bool gf_courier_goes_on(const struct gf_courier *courier);

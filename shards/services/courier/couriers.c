@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "shards/services/courier/feed_courier.h"
 #include "shards/services/courier/site_courier.h"
+#include "shards/services/courier/site_dropper.h"
 #include "shards/services/courier/sweeper.h"
 #include "shards/worker.h"
 
@@ -35,6 +36,8 @@ void gf_couriers_tick(struct gf_worker *worker)
         courier_ensure(&couriers->carriers[index], worker, index,
                        index == GF_SITE_INDEX ? gf_site_courier_run : gf_feed_courier_run);
     }
+    if (gf_site_dropper_has_work(worker))
+        courier_ensure(&couriers->dropper, worker, GF_DESTINATIONS_MAX, gf_site_dropper_run);
     if (worker->hints->overdue.size > 0 ||
         (couriers->ticks++ % sweep_ticks == 0 && gf_sweeper_has_work(worker)))
         courier_ensure(&couriers->sweeper, worker, GF_DESTINATIONS_MAX, gf_sweeper_run);

@@ -189,7 +189,13 @@ static void orphan_sweep(struct gf_exec *x, struct gf_key_edit *edit)
     X(CONFIRM, records_confirm,       6, GF_NEEDS_NO_VALUE, "Removes records that were delivered.") \
     X(MESSAGE, gf_site_step_message,  5, 0,                 "What the other site lacks of a key.") \
     X(SETTLE,  gf_site_step_settle,   5, 0,                 "The other site has merged a message.") \
-    X(ADOPT,   gf_site_step_adopt,    4, GF_NEEDS_NO_VALUE, "Puts a key into the first copy.") \
+    X(RESEND,  gf_site_step_resend,   5, 0,                 "The other site wants a whole value.") \
+    X(DROP,    gf_site_step_drop,     6, 0,                 "Drops a key's hint for the other site.") \
+    X(FENCE,   gf_site_step_fence,    5, GF_NEEDS_NO_VALUE, "A comparison begins.") \
+    X(FORGET,  gf_site_step_forget,   5, GF_NEEDS_NO_VALUE, "Dropped hints have been made up for.") \
+    X(CHECK,   gf_site_step_check,    5, 0,                 "A key's digest for the other site.") \
+    X(ADOPT,   gf_site_step_adopt,   -4, GF_NEEDS_NO_VALUE, "The other site is to get a whole key.") \
+    X(NOTE,    gf_site_step_note,     6, GF_NEEDS_NO_VALUE, "Raises a fact of the link.") \
     X(COPIED,  gf_site_step_copied,   4, GF_NEEDS_NO_VALUE, "All keys are in the first copy.") \
     X(AGE,     gf_site_step_age,      3, GF_NEEDS_NO_VALUE, "How old a partition's hints are.") \
     X(EXPIRE,  key_expire,            3, 0,                 "Removes a key that has expired.") \

@@ -17,6 +17,8 @@ bool gf_pickup_has_room(const struct gf_pickup *pickup)
     const struct gf_worker *worker = pickup->courier->worker;
     uint64_t share = worker->settings.maxmemory / MAXMEMORY_PART / worker->server->cores_count;
 
+    if (pickup->passes_over)
+        share /= gf_couriers_lanes_count(worker->couriers);
     /* Over the limit, clients wait and couriers do not. With spread copies, the rounds of all
      * nodes meet at the copies of a feed's stream. */
     if (worker->maxmemory.is_overfull ||
@@ -107,7 +109,8 @@ enum gf_courier_load gf_pickup_fill(struct gf_pickup *pickup)
     for (uint32_t i = 0; i < worker->owned_count && gf_pickup_has_room(pickup); i++) {
         pickup->place = pickup->place + 1 < worker->owned_count ? pickup->place + 1 : 0;
         pickup->partition = worker->owned[pickup->place];
-        is_behind |= partition_search(pickup, &pickup->cursors[pickup->place]);
+        if (!pickup->passes_over || !pickup->passes_over(pickup))
+            is_behind |= partition_search(pickup, &pickup->cursors[pickup->place]);
     }
     if (pickup->keys_count == 0)
         return GF_COURIER_IDLE;

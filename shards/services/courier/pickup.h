@@ -19,6 +19,8 @@ struct gf_pickup {
     size_t (*weigh)(const struct gf_pickup *pickup, const struct gf_object *hint);
     /* A key that comes before the others of the partition, if it has a hint. May be NULL. */
     struct gf_bytes (*first_key)(struct gf_pickup *pickup);
+    /* Another courier has the partition at `place`. May be NULL. */
+    bool (*passes_over)(const struct gf_pickup *pickup);
 
     uint64_t *cursors;  /* by place; owned */
     uint32_t place;     /* in gf_worker.owned */

@@ -9,37 +9,49 @@
 #include "shards/cluster/transport/resp.h"
 #include "shards/server.h"
 #include "shards/services/courier/pickup.h"
-#include "shards/services/courier/site_dialog.h"
+#include "shards/services/courier/site_comparison.h"
+#include "shards/services/courier/site_epoch.h"
 #include "shards/services/courier/site_scan.h"
 #include "shards/worker.h"
 
 #define ROUND_KEYS 32768u
-#define ROUND_PAGES 32u       /* of the first copy */
 #define PART_SIZE (64u << 10) /* of a collection in one message, about */
 #define BURST_SIZE (1u << 20)
 #define ROUND_NS (5 * GF_SECOND_NS) /* aimed at on a slow link; well below GF_SITE_TICKET_MS */
 #define RETRY_NS (GF_SECOND_NS / 2)
-#define ROUND_TRIPS 3u             /* our beat, the messages, their beat */
-#define COPY_DELAY_NS GF_SECOND_NS /* by then, all nodes make hints for their writes */
+#define LANES_TRIP_NS (GF_SECOND_NS / 100) /* with a shorter one, a round hardly waits */
+#define ROUND_TRIPS 3u                     /* our beat, the messages, their beat */
 
 struct carrier {
     struct gf_courier *courier;
     struct gf_site_dialog dialog;
     struct gf_pickup pickup;
-    struct gf_site_scan copy;
-    struct gf_site_facts own;
-    struct gf_bytes link;      /* its number, as a word */
-    uint64_t deadline_ms;      /* of messages, by the other site's clock; 0: there is no contact */
-    uint64_t size_max;         /* GF_FACT_SIZE_MAX of the other site */
-    uint64_t other_version;    /* GF_FACT_VERSION */
-    uint64_t contact_ns;       /* the last one; or the courier's start */
-    uint64_t first_contact_ns; /* or 0 */
-    uint64_t trip_ns;          /* how long the last contact took */
+    struct gf_site_facts own, other; /* at the last contact */
+    struct gf_bytes link;            /* its number, as a word */
+    uint64_t deadline_ms; /* of messages, by the other site's clock; 0: there is no contact */
+    uint64_t contact_ns;  /* the last one; or the courier's start */
+    uint64_t outrun_beat; /* that the other site had seen when this one was first behind it; or 0 */
+    uint64_t trip_ns;     /* how long the last contact took */
 };
 
-static bool is_steward(const struct gf_worker *worker)
+static bool core_has_steward(const struct gf_courier *courier)
 {
-    return worker->core->id == 0 && gf_local_leads_map(worker);
+    return courier->worker->core->id == 0 && gf_local_leads_map(courier->worker);
+}
+
+/* 0 for the core's carrier. */
+static uint32_t lane_of(const struct gf_courier *courier)
+{
+    const struct gf_couriers *couriers = courier->worker->couriers;
+
+    return courier == &couriers->carriers[GF_SITE_INDEX]
+               ? 0
+               : 1 + (uint32_t)(courier - couriers->lanes);
+}
+
+static bool is_steward(const struct gf_courier *courier)
+{
+    return lane_of(courier) == 0 && core_has_steward(courier);
 }
 
 /* ---- contact --------------------------------------------------------------------------------- */
@@ -53,6 +65,17 @@ static bool site_unlink(struct gf_courier *courier, const char *why)
     return gf_courier_fail(courier, "%s", why);
 }
 
+/* The other site begins an epoch for that. It never will for a copy beside the original. */
+static bool setback_report(struct carrier *c, uint64_t seen)
+{
+    const char *why = "this site has been restored to older data";
+
+    c->outrun_beat = c->outrun_beat ?: seen;
+    if (c->dialog.site->version == 1 || seen > c->outrun_beat)
+        return site_unlink(c->courier, why);
+    return gf_courier_fail(c->courier, "%s", why);
+}
+
 /* Each beat that a site has told was committed there. So `before` is compared with what the other
  * site says later, and that with what this one says afterwards. */
 static bool partner_check(struct carrier *c, const struct gf_site_facts *before,
@@ -61,6 +84,8 @@ static bool partner_check(struct carrier *c, const struct gf_site_facts *before,
     const struct gf_destination *site = c->dialog.site;
 
     c->courier->has_lost_partner = true;
+    if (is_steward(c->courier) && gf_site_epoch_mend(&c->dialog, before, other))
+        return gf_courier_fail(c->courier, "the link begins anew, and waits for the other site");
     if (other->of[GF_FACT_LINK] == 0 && before->of[GF_FACT_BEAT] == 0 && site->side == 0)
         return gf_courier_fail(c->courier, "the other site has not sent its SITE.LINK yet");
     if (other->of[GF_FACT_LINK] != site->number)
@@ -74,7 +99,8 @@ static bool partner_check(struct carrier *c, const struct gf_site_facts *before,
     if (!gf_site_dialog_ask_own(&c->dialog, &c->own) || c->own.of[GF_FACT_LINK] != site->number)
         return false;
     if (c->own.of[GF_FACT_BEAT] < other->of[GF_FACT_SEEN])
-        return site_unlink(c->courier, "this site has been restored to older data");
+        return setback_report(c, other->of[GF_FACT_SEEN]);
+    c->courier->is_undecided = gf_site_epoch_is_undecided(&c->own, other);
     return true;
 }
 
@@ -113,30 +139,52 @@ static bool contact_make(struct carrier *c)
 
     c->deadline_ms = 0;
     if (!gf_site_dialog_ask_own(&c->dialog, &before) ||
-        before.of[GF_FACT_LINK] != c->courier->number ||
+        before.of[GF_FACT_LINK] != c->dialog.site->number ||
         !gf_site_dialog_ask(&c->dialog, before.of[GF_FACT_BEAT], &other) ||
         !partner_check(c, &before, &other))
         return false;
     c->deadline_ms = other.of[GF_FACT_TIME_MS] + GF_SITE_TICKET_MS;
-    c->size_max = other.of[GF_FACT_SIZE_MAX];
-    c->other_version = other.of[GF_FACT_VERSION];
-    c->contact_ns = core->now_ns;
-    c->first_contact_ns = c->first_contact_ns ?: c->contact_ns;
+    c->other = other;
+    c->contact_ns = c->courier->contact_ns = core->now_ns;
     c->trip_ns = c->contact_ns - began_ns;
     return true;
 }
 
-/* Messages of either version may cross, so each site does this in its own time. */
-static void version_raise(struct carrier *c)
+static bool addresses_differ(const struct gf_source_address *a, const struct gf_source_address *b)
 {
-    const struct gf_destination *site = gf_hints_destination(c->courier->worker, GF_SITE_INDEX);
+    return a->port != b->port || strcmp(a->host, b->host) != 0;
+}
 
-    if (!site || site->version > 1 || !is_steward(c->courier->worker) ||
-        c->own.of[GF_FACT_VERSION] == 1 || c->other_version == 1)
+/* Messages of either version may cross, so each site rises in its own time. */
+static void link_update(struct carrier *c)
+{
+    struct gf_destination site = *c->dialog.site;
+
+    if (c->own.of[GF_FACT_VERSION] == 1 || c->other.of[GF_FACT_VERSION] == 1 ||
+        (site.version > 1 && !addresses_differ(&site.return_address, &c->other.address) &&
+         site.return_needs_tls == c->other.needs_tls))
         return;
-    gf_courier_add(c->courier, GF_WORDS(GF_BYTES("SITE._RAISE"), c->link));
-    if (gf_bytes_equal(gf_courier_run(c->courier), GF_BYTES("+OK\r\n")))
+    if (site.version == 1)
         gf_log_line(GF_LOG_NOTICE, "hints: both sites are updated, so the link now has version 2");
+    site.version = GF_SITE_VERSION;
+    site.return_address = c->other.address;
+    site.return_needs_tls = c->other.needs_tls;
+    (void)gf_site_dialog_amend(&c->dialog, &site); /* else the next round tries again */
+}
+
+static void comparison_ensure(struct carrier *c)
+{
+    struct gf_courier *comparer = &c->courier->worker->couriers->comparer;
+
+    if (gf_routine_runs(&comparer->routine)) {
+        if (comparer->last_error[0])
+            (void)gf_courier_fail(c->courier, "%s", comparer->last_error);
+    } else if (gf_courier_goes_on(c->courier) &&
+               gf_site_comparison_is_due(c->dialog.site, &c->own, &c->other)) {
+        *comparer =
+            (struct gf_courier){.worker = c->courier->worker, .is_wanted = core_has_steward};
+        gf_courier_start(comparer, gf_site_comparison_run);
+    }
 }
 
 static bool contact_renew(struct carrier *c)
@@ -147,7 +195,7 @@ static bool contact_renew(struct carrier *c)
         worker->core->now_ns < c->contact_ns + GF_SECOND_NS)
         return true;
     /* An idle site beats too, or a copy that is started beside it could take its place. */
-    return contact_make(c) && (!is_steward(worker) || own_beat_raise(c));
+    return contact_make(c) && (!is_steward(c->courier) || own_beat_raise(c));
 }
 
 static void contact_miss(struct carrier *c)
@@ -155,7 +203,7 @@ static void contact_miss(struct carrier *c)
     const struct gf_worker *worker = c->courier->worker;
     uint64_t patience_ns = worker->settings.site_give_up_after * GF_SECOND_NS;
 
-    if (is_steward(worker) && patience_ns != 0 &&
+    if (is_steward(c->courier) && patience_ns != 0 &&
         worker->core->now_ns > c->contact_ns + patience_ns)
         (void)site_unlink(c->courier, "site-give-up-after has passed without contact");
     gf_site_dialog_close(&c->dialog); /* the address may lead to another server next time */
@@ -182,6 +230,30 @@ static size_t hint_weigh(const struct gf_pickup *pickup, const struct gf_object 
         return size < BURST_SIZE ? size : BURST_SIZE;
     size += value ? gf_hint_memory(worker, value) : 0;
     return has_parts && size > PART_SIZE ? PART_SIZE : size;
+}
+
+static bool is_of_other_lane(const struct gf_pickup *pickup)
+{
+    const struct gf_courier *lanes = pickup->courier->worker->couriers->lanes;
+    uint32_t lane = pickup->place % GF_SITE_LANES;
+
+    if (lane != 0 && !gf_routine_runs(&lanes[lane - 1].routine))
+        lane = 0;
+    return lane != lane_of(pickup->courier);
+}
+
+static void lanes_ensure(struct carrier *c)
+{
+    struct gf_worker *worker = c->courier->worker;
+
+    for (uint32_t i = 1; i < GF_SITE_LANES && i < worker->owned_count; i++) {
+        struct gf_courier *lane = &worker->couriers->lanes[i - 1];
+
+        if (gf_routine_runs(&lane->routine) || !gf_courier_goes_on(c->courier))
+            continue;
+        *lane = (struct gf_courier){.worker = worker};
+        gf_courier_start(lane, gf_site_courier_run);
+    }
 }
 
 static void message_ask(struct carrier *c, struct gf_bytes key, struct gf_bytes previous)
@@ -216,7 +288,7 @@ static bool letter_fits(struct carrier *c, const struct letters *it)
 {
     struct gf_bytes key = gf_text_head(it->picked.key, GF_SITE_KEY_SHOWN_SIZE);
 
-    if (it->picked.key.size + it->message.size <= c->size_max)
+    if (it->picked.key.size + it->message.size <= c->other.of[GF_FACT_SIZE_MAX])
         return true;
     return gf_courier_fail(
         c->courier,
@@ -290,9 +362,16 @@ static struct gf_buf messages_send(struct carrier *c, struct letters it, uint64_
 static void receipts_settle(struct carrier *c, struct letters it, struct gf_bytes outcomes)
 {
     while (letter_next(c, &it)) {
-        if (gf_bytes_equal(gf_courier_next(c->courier, &outcomes), GF_BYTES(":1\r\n")))
+        struct gf_bytes outcome = gf_courier_next(c->courier, &outcomes);
+        int64_t number = gf_resp_is(outcome, ':') ? gf_resp_number(outcome) : 0;
+
+        if (number == 1)
             gf_courier_add(c->courier, GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("SETTLE"),
                                                 it.picked.key, c->link, it.receipt));
+        else if (number > 1)
+            gf_courier_add(c->courier,
+                           GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("RESEND"), it.picked.key, c->link,
+                                    GF_WORD_OF((uint64_t)number)));
     }
     for (struct gf_bytes replies = gf_courier_run(c->courier); replies.size > 0;
          gf_courier_step(c->courier))
@@ -317,27 +396,10 @@ static void letters_deliver(struct carrier *c, struct letters letters)
     gf_buf_deinit(&outcomes);
 }
 
-/* A new steward begins anew: a cursor does not outlast a change of the cores. */
-static void copy_advance(struct carrier *c)
-{
-    struct gf_bytes replies;
-
-    if (!is_steward(c->courier->worker) || c->own.of[GF_FACT_IS_COPIED] ||
-        c->contact_ns < c->first_contact_ns + COPY_DELAY_NS)
-        return;
-    for (uint32_t i = 0; i < ROUND_PAGES && !c->copy.is_over && gf_site_scan_step(&c->copy); i++)
-        continue;
-    if (!c->copy.is_over)
-        return;
-    gf_courier_add(c->courier, GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("COPIED"),
-                                        c->dialog.site->prefixes[0], c->link));
-    replies = gf_courier_run(c->courier);
-    c->own.of[GF_FACT_IS_COPIED] = gf_courier_next(c->courier, &replies).size > 0;
-}
-
 /* A round confirms nothing if it exceeds the memory for replies, the life of its connection, or the
- * time of its receipts. The same round would fail again. */
-static void round_run(struct carrier *c)
+ * time of its receipts. The same round would fail again. Returns whether all went well, with
+ * work. */
+static bool round_run(struct carrier *c)
 {
     const struct gf_core *core = c->courier->worker->core;
     uint64_t began_ns = core->now_ns;
@@ -347,6 +409,9 @@ static void round_run(struct carrier *c)
     bool has_overflowed = !c->courier->client.is_open;
     struct letters first = letters;
 
+    if (load == GF_COURIER_BEHIND && c->trip_ns > LANES_TRIP_NS && lane_of(c->courier) == 0 &&
+        !c->courier->last_error[0])
+        lanes_ensure(c);
     if (letter_next(c, &first))
         letters_deliver(c, letters);
     gf_buf_deinit(&replies);
@@ -354,30 +419,33 @@ static void round_run(struct carrier *c)
         gf_pickup_shrink(&c->pickup, (core->now_ns - began_ns) / ROUND_NS);
     else if (has_overflowed || c->dialog.outbound.state != GF_OUTBOUND_OPEN)
         gf_pickup_shrink(&c->pickup, 4);
-    copy_advance(c);
-    version_raise(c);
-    c->courier->has_had_contact = true;
-    c->courier->is_copying = !c->own.of[GF_FACT_IS_COPIED];
+    if (is_steward(c->courier)) {
+        link_update(c);
+        comparison_ensure(c);
+    }
     gf_courier_end_round(c->courier, load);
+    return load != GF_COURIER_IDLE && !c->courier->last_error[0];
 }
 
-const char *gf_site_courier_state(const struct gf_worker *worker)
+static void carrier_run(struct carrier *c)
 {
-    const struct gf_courier *courier = &worker->couriers->carriers[GF_SITE_INDEX];
-
-    if (!gf_routine_runs(&courier->routine))
-        return "following";
-    if (worker->hints->figures[GF_SITE_INDEX].error[0])
-        return "failing";
-    if (!courier->has_had_contact)
-        return "connecting";
-    return courier->is_copying ? "copying" : "up";
+    while (gf_courier_goes_on(c->courier)) {
+        if (!contact_renew(c)) {
+            contact_miss(c);
+        } else if (c->courier->is_undecided) {
+            (void)gf_courier_fail(c->courier,
+                                  "both sites have dropped too many hints to merge: send "
+                                  "SITE.PREFER to the one whose keys are to stay");
+            gf_courier_end_round(c->courier, GF_COURIER_IDLE);
+        } else {
+            (void)round_run(c);
+        }
+    }
 }
 
 void gf_site_courier_run(struct gf_courier *courier)
 {
-    struct gf_destinations *own =
-        gf_destinations_create(gf_bytes_of(courier->worker->settings.hint_destinations));
+    struct gf_destinations *own = gf_courier_copy_link(courier);
     const struct gf_destination *site = &own->all[GF_SITE_INDEX];
     struct carrier c = {
         .courier = courier,
@@ -386,20 +454,19 @@ void gf_site_courier_run(struct gf_courier *courier)
                    .hidden = GF_SITE_INDEX,
                    .keys_max = ROUND_KEYS,
                    .partition_keys_max = ROUND_KEYS,
-                   .weigh = hint_weigh},
-        .copy = {.courier = courier, .site = site, .link = courier->number},
-        .link = GF_WORD_OF(courier->number),
+                   .weigh = hint_weigh,
+                   .passes_over = is_of_other_lane},
+        .link = GF_WORD_OF(site->number),
         .contact_ns = courier->worker->core->now_ns,
     };
 
-    while (gf_courier_goes_on(courier)) {
-        if (contact_renew(&c))
-            round_run(&c);
-        else
-            contact_miss(&c);
-    }
+    if (lane_of(courier) == 0)
+        carrier_run(&c);
+    else
+        while (gf_courier_goes_on(courier) && contact_renew(&c) && !courier->is_undecided &&
+               round_run(&c))
+            continue;
     gf_site_dialog_close(&c.dialog);
     gf_pickup_deinit(&c.pickup);
-    gf_buf_deinit(&c.copy.crowded);
     gf_destinations_destroy(own);
 }

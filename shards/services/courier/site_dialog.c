@@ -135,8 +135,8 @@ static bool connection_open(struct gf_site_dialog *dialog)
 
 static void hello_add(struct gf_site_dialog *dialog, uint64_t link, uint64_t beat, bool steps)
 {
-    const struct gf_bytes words[] = {GF_BYTES("SITE.HELLO"), dialog->site->prefixes[0],
-                                     GF_WORD_OF(link), GF_WORD_OF(beat), GF_BYTES("STEP")};
+    const struct gf_bytes words[] = {GF_BYTES("SITE.HELLO"), dialog->site->home, GF_WORD_OF(link),
+                                     GF_WORD_OF(beat), GF_BYTES("STEP")};
 
     gf_courier_add(dialog->courier, words, GF_COUNT(words) - !steps);
 }
@@ -144,11 +144,14 @@ static void hello_add(struct gf_site_dialog *dialog, uint64_t link, uint64_t bea
 static bool facts_parse(struct gf_courier *courier, struct gf_bytes reply,
                         struct gf_site_facts *ret_facts)
 {
-    struct gf_bytes rest = gf_resp_body(reply);
+    struct gf_bytes rest = gf_resp_body(reply), host;
 
     for (uint32_t i = 0; i < GF_FACTS_COUNT; i++)
         ret_facts->of[i] = (uint64_t)gf_resp_number(gf_resp_next(&rest)) & INT64_MAX;
-    if (gf_resp_count(reply) < GF_FACTS_COUNT || ret_facts->of[GF_FACT_VERSION] == 0)
+    host = gf_resp_next_text(&rest);
+    ret_facts->address = gf_source_address_of(host, gf_resp_number(gf_resp_next(&rest)));
+    ret_facts->needs_tls = gf_resp_number(gf_resp_next(&rest)) == 1;
+    if (gf_resp_count(reply) <= GF_FACT_IS_COPIED || ret_facts->of[GF_FACT_VERSION] == 0)
         return gf_courier_fail(courier, "the other server does not answer like a site");
     return true;
 }
@@ -215,4 +218,40 @@ uint64_t gf_site_dialog_next_beat(struct gf_site_dialog *dialog, struct gf_bytes
         return facts.of[GF_FACT_BEAT];
     (void)gf_courier_fail(dialog->courier, "a site has been unlinked");
     return 0;
+}
+
+/* ---- changes at this site -------------------------------------------------------------------- */
+
+static bool own_run(struct gf_courier *courier)
+{
+    struct gf_bytes replies = gf_courier_run(courier);
+
+    return gf_courier_next(courier, &replies).size > 0;
+}
+
+bool gf_site_dialog_note(struct gf_site_dialog *dialog, enum gf_site_fact fact, uint64_t value)
+{
+    gf_courier_add(dialog->courier,
+                   GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("NOTE"), dialog->site->home,
+                            GF_WORD_OF(dialog->site->number), GF_WORD_OF(fact), GF_WORD_OF(value)));
+    return own_run(dialog->courier);
+}
+
+void gf_site_dialog_add_link(struct gf_courier *courier, const struct gf_destination *site,
+                             const struct gf_bytes *front, uint32_t count)
+{
+    struct gf_site_words words;
+
+    gf_destination_spell_site(site, &words);
+    gf_resp_put_header(&courier->commands, '*', count + words.count);
+    for (uint32_t i = 0; i < count + words.count; i++)
+        gf_resp_put_word(&courier->commands, i < count ? front[i] : words.all[i - count]);
+    courier->commands_count++;
+}
+
+bool gf_site_dialog_amend(struct gf_site_dialog *dialog, const struct gf_destination *site)
+{
+    gf_site_dialog_add_link(dialog->courier, site,
+                            GF_WORDS(GF_BYTES("SITE._AMEND"), GF_WORD_OF(dialog->site->hash)));
+    return own_run(dialog->courier);
 }

@@ -15,6 +15,8 @@ struct gf_site_dialog {
 
 struct gf_site_facts {
     uint64_t of[GF_FACTS_COUNT];
+    struct gf_source_address address; /* that its link calls; the port is 0 if it does not tell */
+    bool needs_tls;
 };
 
 /* gf_site_dialog_run - gf_courier_run at the other site, after gf_site_dialog_ask has connected.
@@ -31,5 +33,15 @@ bool gf_site_dialog_ask_own(struct gf_site_dialog *dialog, struct gf_site_facts 
  * gf_site_dialog_next_beat - takes its reply. Returns the beat of that site; 0 after a failure. */
 void gf_site_dialog_add_beat(struct gf_site_dialog *dialog, uint64_t seen, bool steps);
 uint64_t gf_site_dialog_next_beat(struct gf_site_dialog *dialog, struct gf_bytes *replies);
+
+/* gf_site_dialog_note - raises a fact of this site. */
+bool gf_site_dialog_note(struct gf_site_dialog *dialog, enum gf_site_fact fact, uint64_t value);
+
+/* gf_site_dialog_add_link - adds a command that has the words of a link behind `front`. */
+void gf_site_dialog_add_link(struct gf_courier *courier, const struct gf_destination *site,
+                             const struct gf_bytes *front, uint32_t count);
+
+/* gf_site_dialog_amend - replaces this site's link, if that still is dialog->site. */
+bool gf_site_dialog_amend(struct gf_site_dialog *dialog, const struct gf_destination *site);
 
 void gf_site_dialog_close(struct gf_site_dialog *dialog);

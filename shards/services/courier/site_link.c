@@ -4,7 +4,8 @@
 #include "core/alloc.h"
 #include "core/text.h"
 #include "shards/server.h"
-#include "shards/services/courier/site_dialog.h"
+#include "shards/services/courier/site_comparison.h"
+#include "shards/services/courier/site_epoch.h"
 #include "shards/services/courier/site_scan.h"
 #include "shards/storage/hints/linked_key.h"
 #include "shards/storage/hints/survey.h"
@@ -20,10 +21,8 @@ struct age {
 
 static void age_ask(struct gf_courier *courier, uint32_t partition)
 {
-    char key[GF_SLOT_TAG_SIZE];
+    const char *key = gf_hints_tag(courier->worker, partition);
 
-    gf_slot_make_tag((uint16_t)gf_router_slot_first(&courier->worker->server->router, partition),
-                     key);
     gf_courier_add(courier, GF_WORDS(GF_BYTES("HINTS"), GF_BYTES("AGE"), gf_bytes_of(key)));
     gf_courier_step(courier);
 }
@@ -63,6 +62,21 @@ static bool leftovers_await(struct gf_courier *courier)
         courier, "this site is linked already, and cannot have a third: SITE.UNLINK first");
 }
 
+/* A link that has got further prefixes has kept its home. Only there does HELLO tell its
+ * address. */
+static bool home_find(struct gf_site_dialog *dialog, struct gf_destination *site,
+                      struct gf_site_facts *ret_other)
+{
+    for (uint32_t i = 0; i < site->prefixes_count; i++) {
+        site->home = site->prefixes[i];
+        if (!gf_site_dialog_ask(dialog, 0, ret_other))
+            return false;
+        if (ret_other->of[GF_FACT_EPOCH_MS] == 0 || ret_other->address.port != 0)
+            break;
+    }
+    return true;
+}
+
 /* Invites the other site, or takes its invitation. */
 static bool side_choose(struct gf_site_dialog *dialog, struct gf_destination *site)
 {
@@ -70,58 +84,48 @@ static bool side_choose(struct gf_site_dialog *dialog, struct gf_destination *si
     struct gf_site_facts own, other;
 
     site->number = (gf_worker_seed(courier->worker) & INT64_MAX) | 1;
-    if (!gf_site_dialog_ask(dialog, 0, &other) || !gf_site_dialog_ask_own(dialog, &own))
+    if (!home_find(dialog, site, &other) || !gf_site_dialog_ask_own(dialog, &own))
         return false;
     if (own.of[GF_FACT_INVITATION] == site->number)
         return gf_courier_fail(courier, "this address leads to this site itself");
     site->version = other.of[GF_FACT_VERSION] > 1 && own.of[GF_FACT_VERSION] > 1 ? 2 : 1;
+    site->refuses_all_conditions = site->version > 1;
     if (other.of[GF_FACT_LINK] == 0)
         return true;
     if (other.of[GF_FACT_TERMS] != gf_destination_terms(site))
         return gf_courier_fail(
             courier, "the other site has a link with other prefixes, or differs in ALLOW-RACES");
     if (other.of[GF_FACT_LINK] != own.of[GF_FACT_INVITATION] || other.of[GF_FACT_BEAT] != 0 ||
-        other.of[GF_FACT_SIDE] != 0)
+        (other.of[GF_FACT_SIDE] != 0 && other.of[GF_FACT_EPOCH_MS] == 0))
         return gf_courier_fail(courier,
                                "the other site is linked to a third one, or to this one "
                                "before it was unlinked or restored: SITE.UNLINK there first");
     site->number = other.of[GF_FACT_LINK];
-    site->side = 1;
+    site->side = !other.of[GF_FACT_SIDE];
+    site->epoch_ms = other.of[GF_FACT_EPOCH_MS];
+    site->role = (uint8_t)gf_site_role_opposite((enum gf_site_role)other.of[GF_FACT_ROLE]);
     return true;
 }
 
 static bool keys_check(struct gf_courier *courier, const struct gf_destination *site)
 {
     struct gf_site_scan scan = {.courier = courier, .site = site};
+    bool must_be_empty = site->side == 1 && site->version == 1;
 
-    while (!scan.is_over && !(site->side == 1 && scan.keys_count > 0) && gf_site_scan_step(&scan))
+    while (!scan.is_over && !(must_be_empty && scan.keys_count > 0) && gf_site_scan_step(&scan))
         continue;
-    gf_buf_deinit(&scan.crowded);
-    if (site->side == 1 && scan.keys_count > 0)
+    gf_site_scan_deinit(&scan);
+    if (must_be_empty && scan.keys_count > 0)
         return gf_courier_fail(courier, "the second site must have no keys with these prefixes: "
                                         "delete them, or link the site with the data first");
     return scan.is_over || gf_courier_fail(courier, "this site was linked meanwhile");
 }
 
-/* The link remembers TLS, so that no restart sends the password in plain text. */
-static bool link_store(struct gf_courier *courier, const struct gf_destination *site,
-                       const struct gf_bytes *words, uint32_t count)
+static bool link_store(struct gf_courier *courier, const struct gf_destination *site)
 {
-    struct gf_chain *out = &courier->commands;
-    bool adds_tls = courier->worker->settings.tls_replication && !site->needs_tls;
     struct gf_bytes replies;
 
-    gf_resp_put_header(out, '*', 3 + count + adds_tls + 2 * (site->version > 1));
-    gf_resp_put_word(out, GF_BYTES("SITE._STORE"));
-    gf_resp_put_number(out, site->number);
-    gf_resp_put_number(out, site->side);
-    for (uint32_t i = 0; i < count + adds_tls; i++)
-        gf_resp_put_word(out, i < count ? words[i] : GF_BYTES("TLS"));
-    if (site->version > 1) {
-        gf_resp_put_word(out, GF_BYTES("V2"));
-        gf_resp_put_word(out, GF_BYTES("ALL-CONDITIONS"));
-    }
-    courier->commands_count++;
+    gf_site_dialog_add_link(courier, site, GF_WORDS(GF_BYTES("SITE._STORE")));
     replies = gf_courier_run(courier);
     return gf_courier_next(courier, &replies).size > 0;
 }
@@ -145,6 +149,49 @@ static bool rival_check(struct gf_site_dialog *dialog)
                            "the other site was linked at the same time: link one after the other");
 }
 
+static bool has_prefix(const struct gf_destination *site, struct gf_bytes prefix)
+{
+    for (uint32_t i = 0; i < site->prefixes_count; i++) {
+        if (gf_bytes_equal(site->prefixes[i], prefix))
+            return true;
+    }
+    return false;
+}
+
+/* The wish is the present link with further prefixes. */
+static bool link_widens(const struct gf_destination *site, const struct gf_destination *wish)
+{
+    bool widens = site && site->version > 1 && site->address.port == wish->address.port &&
+                  strcmp(site->address.host, wish->address.host) == 0 &&
+                  site->allows_races == wish->allows_races &&
+                  site->prefixes_count < wish->prefixes_count;
+
+    for (uint32_t i = 0; widens && i < site->prefixes_count; i++)
+        widens = has_prefix(wish, site->prefixes[i]);
+    return widens;
+}
+
+/* This ends with the change of the link, so the courier cannot keep to it. */
+static struct gf_destinations *link_copy(const struct gf_courier *courier)
+{
+    return gf_destinations_create(gf_bytes_of(courier->worker->settings.hint_destinations));
+}
+
+static bool link_widen(struct gf_courier *courier, const struct gf_destination *wish)
+{
+    struct gf_destinations *own = link_copy(courier);
+    struct gf_site_dialog dialog = {.courier = courier, .site = &own->all[GF_SITE_INDEX]};
+    struct gf_destination site = *dialog.site;
+    bool is_done;
+
+    memcpy(site.prefixes, wish->prefixes, sizeof(site.prefixes));
+    site.prefixes_count = wish->prefixes_count;
+    is_done = keys_check(courier, &site) && gf_site_dialog_amend(&dialog, &site);
+    gf_destinations_destroy(own);
+    return is_done;
+}
+
+/* The link remembers TLS, so that no restart sends the password in plain text. */
 bool gf_site_link_open(struct gf_courier *courier, const struct gf_bytes *words, uint32_t count)
 {
     struct gf_destination site;
@@ -153,10 +200,31 @@ bool gf_site_link_open(struct gf_courier *courier, const struct gf_bytes *words,
     bool has_side;
 
     GF_ASSERT(!error);
+    if (link_widens(gf_hints_destination(courier->worker, GF_SITE_INDEX), &site))
+        return link_widen(courier, &site);
+    site.needs_tls |= courier->worker->settings.tls_replication;
     has_side = leftovers_await(courier) && side_choose(&dialog, &site);
     gf_site_dialog_close(&dialog);
-    return has_side && keys_check(courier, &site) && link_store(courier, &site, words, count) &&
+    return has_side && keys_check(courier, &site) && link_store(courier, &site) &&
            rival_check(&dialog);
+}
+
+bool gf_site_link_prefer(struct gf_courier *courier)
+{
+    struct gf_destinations *copy = link_copy(courier);
+    struct gf_site_dialog dialog = {.courier = courier, .site = &copy->all[GF_SITE_INDEX]};
+    struct gf_site_facts own, other;
+    bool is_done = false;
+
+    if (dialog.site->number == 0)
+        (void)gf_courier_fail(courier, "no site is linked");
+    else if (dialog.site->version == 1)
+        (void)gf_courier_fail(courier, "a link of version 1 cannot compare: update both sites");
+    else if (gf_site_dialog_ask(&dialog, 0, &other) && gf_site_dialog_ask_own(&dialog, &own))
+        is_done = gf_site_epoch_prefer(&dialog, &own, &other);
+    gf_site_dialog_close(&dialog);
+    gf_destinations_destroy(copy);
+    return is_done;
 }
 
 /* ---- waiting --------------------------------------------------------------------------------- */
@@ -194,33 +262,59 @@ static uint64_t link_of(const struct gf_worker *worker)
     return site ? site->number : 0;
 }
 
-static bool is_copied(struct gf_courier *courier)
+/* It outlasts epochs. */
+static uint64_t first_number_of(const struct gf_worker *worker)
 {
-    struct gf_site_dialog dialog = {.courier = courier, /* it uses `site` before it waits */
-                                    .site = gf_hints_destination(courier->worker, GF_SITE_INDEX)};
-    struct gf_site_facts own;
+    const struct gf_destination *site = gf_hints_destination(worker, GF_SITE_INDEX);
 
-    return gf_site_dialog_ask_own(&dialog, &own) && own.of[GF_FACT_IS_COPIED];
+    return site ? gf_site_epoch_first_number(site->number, site->epoch_ms) : 0;
 }
 
-bool gf_site_link_await(struct gf_courier *courier)
+bool gf_site_link_drain(struct gf_courier *courier)
 {
     const struct gf_worker *worker = courier->worker;
     uint64_t *goals =
         gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count * sizeof(uint64_t));
     uint64_t link = link_of(worker);
-    bool has_copy = false, have_passed = false;
+    bool have_passed = false;
 
     while (link != 0 && link_of(worker) == link && gf_courier_goes_on(courier) && !have_passed) {
-        has_copy = has_copy || is_copied(courier);
-        have_passed = has_copy && goals_look(courier, goals) &&
+        have_passed = goals_look(courier, goals) &&
                       !worker->couriers->carriers[GF_SITE_INDEX].has_lost_partner;
         if (!have_passed)
             gf_courier_sleep(courier, LOOK_NS);
     }
     gf_free(GF_MEMORY_OTHER, goals);
     courier->error[0] = '\0'; /* a partition that does not answer has just not passed */
-    if (link == 0 || link_of(worker) != link)
-        return gf_courier_fail(courier, "no site is linked");
     return have_passed;
+}
+
+bool gf_site_link_is_owed(struct gf_courier *courier)
+{
+    struct gf_destinations *copy = link_copy(courier);
+    struct gf_site_dialog dialog = {.courier = courier, .site = &copy->all[GF_SITE_INDEX]};
+    struct gf_site_facts own;
+    bool is_owed = dialog.site->number == 0 || !gf_site_dialog_ask_own(&dialog, &own) ||
+                   own.of[GF_FACT_LINK] != dialog.site->number ||
+                   gf_site_comparison_is_owed(dialog.site, &own);
+
+    gf_destinations_destroy(copy);
+    courier->error[0] = '\0';
+    return is_owed;
+}
+
+/* A hint that has gone may have been dropped, or may be of an epoch that is over. */
+bool gf_site_link_await(struct gf_courier *courier)
+{
+    const struct gf_worker *worker = courier->worker;
+    uint64_t link = first_number_of(worker);
+
+    while (link != 0 && first_number_of(worker) == link && gf_courier_goes_on(courier)) {
+        if (!gf_site_link_is_owed(courier) && gf_site_link_drain(courier) &&
+            !gf_site_link_is_owed(courier))
+            return true;
+        gf_courier_sleep(courier, LOOK_NS);
+    }
+    return (link == 0 || first_number_of(worker) != link) &&
+           gf_courier_fail(courier, "no site is linked");
 }

@@ -6,6 +6,7 @@
 #include "shards/cluster/transport/resp.h"
 #include "shards/services/courier/pickup.h"
 #include "shards/storage/hints/departure.h"
+#include "shards/storage/hints/gaps.h"
 #include "shards/storage/memory/background.h"
 #include "shards/worker.h"
 
@@ -20,7 +21,8 @@ static uint32_t suspects_of(const struct gf_worker *worker)
     if (gf_hidden_is_unsure(worker))
         return 0;
     if (gf_hints_destination(worker, GF_SITE_INDEX))
-        wanted |= 1u << GF_HIDDEN_STAMPS | 1u << GF_HIDDEN_ORDER | 1u << GF_HIDDEN_DRAFT;
+        wanted |= 1u << GF_HIDDEN_STAMPS | 1u << GF_HIDDEN_ORDER | 1u << GF_HIDDEN_DRAFT |
+                  1u << GF_HIDDEN_GAPS;
     return ((1u << GF_HIDDEN_COUNT) - 1) & ~wanted;
 }
 
@@ -37,7 +39,8 @@ bool gf_sweeper_is_orphan(const struct gf_worker *worker, uint32_t hidden,
                           const struct gf_object *object)
 {
     return (suspects_of(worker) >> hidden & 1) &&
-           (hidden != GF_HIDDEN_STATE || !state_is_wanted(worker, object));
+           (hidden != GF_HIDDEN_STATE || !state_is_wanted(worker, object)) &&
+           (hidden != GF_HIDDEN_GAPS || !gf_gaps_is_trace(object));
 }
 
 struct look {
@@ -63,7 +66,7 @@ bool gf_sweeper_has_work(const struct gf_worker *worker)
         for (uint32_t i = 0; i < worker->owned_count && !look.has_found; i++) {
             struct gf_keyspace *keyspace = gf_hints_keyspace(worker, worker->owned[i], look.hidden);
 
-            if (keyspace && look.hidden != GF_HIDDEN_STATE)
+            if (keyspace && look.hidden != GF_HIDDEN_STATE && look.hidden != GF_HIDDEN_GAPS)
                 return true;
             if (keyspace)
                 (void)gf_keyspace_scan_while(keyspace, 0, LOOK_KEYS, 0, look_visit, &look);

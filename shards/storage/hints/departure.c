@@ -87,6 +87,29 @@ static void overdue_add(struct gf_buf *overdue, struct gf_bytes key)
     gf_buf_add(overdue, key);
 }
 
+static void edit_begin(struct gf_key_edit *edit, struct gf_worker *worker, struct gf_bytes key)
+{
+    const struct gf_edit_cause cause = {
+        .worker = worker, .now_ms = gf_core_now_ms(worker->core), .is_background = true};
+
+    gf_key_edit_init(edit, &cause, key);
+}
+
+/* While the other site is away, a cache goes on: it will delete the key there, too. */
+static bool awaits_site(struct gf_worker *worker, struct gf_bytes key)
+{
+    struct gf_linked_key linked;
+    struct gf_key_edit edit;
+    bool is_settled;
+
+    if (!gf_hints_site_of(worker, key) || gf_survey_site_is_away(worker))
+        return false;
+    edit_begin(&edit, worker, key);
+    is_settled = gf_site_is_settled(gf_linked_key_open(&linked, &edit));
+    gf_key_edit_deinit(&edit);
+    return !is_settled;
+}
+
 /* Keys that a move is still bringing are in no database yet. They could leave no hint. */
 bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_object *object,
                         uint32_t class)
@@ -111,7 +134,8 @@ bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_obje
         return true;
     if (evicts)
         return gf_destinations_keep(worker->destinations, key) ||
-               evictions_wait(worker, covering) || is_absent(worker, keyspace, key);
+               evictions_wait(worker, covering) || is_absent(worker, keyspace, key) ||
+               awaits_site(worker, key);
     if (yields_to_clients(worker, covering))
         return true;
     if (!gf_object_is_stub(object) || gf_object_is_long_stub(object) || disk_is_full(worker) ||
@@ -145,14 +169,6 @@ static void expiry_note(struct gf_key_edit *edit, uint64_t deadline_ms)
         gf_site_expired(gf_linked_key_open(&linked, edit), deadline_ms);
 }
 
-static void edit_begin(struct gf_key_edit *edit, struct gf_worker *worker, struct gf_bytes key)
-{
-    const struct gf_edit_cause cause = {
-        .worker = worker, .now_ms = gf_core_now_ms(worker->core), .is_background = true};
-
-    gf_key_edit_init(edit, &cause, key);
-}
-
 static bool eviction_affords_value(struct gf_key_edit *edit)
 {
     struct gf_worker *worker = edit->cause.worker;
@@ -180,10 +196,14 @@ static void event_note(struct gf_key_edit *edit, uint32_t class, const char *eve
 
 static void eviction_note(struct gf_worker *worker, struct gf_bytes key)
 {
+    const struct gf_destination *site = gf_hints_site_of(worker, key);
+    struct gf_linked_key linked;
     struct gf_key_edit edit;
 
     edit_begin(&edit, worker, key);
     event_note(&edit, GF_EVENT_EVICTED, "evicted");
+    if (site && site->version > 1)
+        gf_gaps_add_evicted(&edit, gf_site_evicted(gf_linked_key_open(&linked, &edit)));
     gf_key_edit_deinit(&edit);
 }
 

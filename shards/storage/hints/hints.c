@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "modules/keyspace/heap.h"
+#include "shards/server.h"
 #include "shards/storage/hints/capture.h"
 #include "shards/storage/hints/departure.h"
 #include "shards/storage/log/upkeep.h"
@@ -35,6 +36,19 @@ uint32_t gf_hints_db(const struct gf_worker *worker, uint32_t hidden)
 {
     GF_ASSERT(hidden < GF_HIDDEN_COUNT);
     return (uint32_t)worker->settings.databases + hidden;
+}
+
+const char *gf_hints_tag(const struct gf_worker *worker, uint32_t partition)
+{
+    const struct gf_router *router = &worker->server->router;
+    struct gf_hints *hints = worker->hints;
+
+    if (!hints->tags)
+        hints->tags =
+            gf_alloc_zero(GF_MEMORY_OTHER, router->partitions_count * sizeof(*hints->tags));
+    if (!hints->tags[partition][0])
+        gf_slot_make_tag((uint16_t)gf_router_slot_first(router, partition), hints->tags[partition]);
+    return hints->tags[partition];
 }
 
 bool gf_hints_is_served(const struct gf_worker *worker, uint16_t partition)
@@ -80,6 +94,7 @@ void gf_hints_deinit(struct gf_worker *worker)
     gf_destinations_destroy(worker->destinations);
     worker->destinations = NULL;
     gf_buf_deinit(&hints->overdue);
+    gf_free(GF_MEMORY_OTHER, hints->tags);
     gf_free(GF_MEMORY_OTHER, hints->survey);
     gf_free(GF_MEMORY_OTHER, hints);
     worker->hints = NULL;

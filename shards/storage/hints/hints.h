@@ -3,6 +3,7 @@
 
 #include "shards/base/partitions/events.h"
 #include "shards/base/partitions/hidden.h"
+#include "shards/base/partitions/slot.h"
 
 struct gf_keyspace;
 
@@ -14,16 +15,18 @@ struct gf_hint_figures {
     uint64_t size;                   /* bytes of those hints, about */
     uint64_t oldest_ms;              /* Unix time of the oldest; 0: there is none */
     uint64_t delivered_count;        /* entries or messages, since the start */
+    uint64_t dropped_count;          /* hints, since the start */
     uint64_t conflicts_count;        /* writes that have lost a merge here */
     char error[GF_HINTS_ERROR_SIZE]; /* why the last delivery has failed; or empty */
 };
 
 struct gf_hints {
-    struct gf_event_sink sink;   /* of the captures */
-    struct gf_capture *captures; /* that run or pause, the latest first; borrowed */
-    struct gf_survey *survey;    /* NULL until there is a destination; owned */
-    struct gf_buf overdue;       /* see gf_departure_take_overdue */
-    struct gf_key_edit *reaping; /* while gf_departure_reap frees its fields; borrowed */
+    struct gf_event_sink sink;      /* of the captures */
+    struct gf_capture *captures;    /* that run or pause, the latest first; borrowed */
+    struct gf_survey *survey;       /* NULL until there is a destination; owned */
+    char (*tags)[GF_SLOT_TAG_SIZE]; /* by partition, as far as they were needed; or NULL; owned */
+    struct gf_buf overdue;          /* see gf_departure_take_overdue */
+    struct gf_key_edit *reaping;    /* while gf_departure_reap frees its fields; borrowed */
     struct gf_hint_figures figures[GF_DESTINATIONS_MAX];
 };
 
@@ -43,6 +46,9 @@ const struct gf_destination *gf_hints_site_of(const struct gf_worker *worker, st
 
 /* gf_hints_db - the number of a hidden database: enum gf_hidden, or a destination's index. */
 uint32_t gf_hints_db(const struct gf_worker *worker, uint32_t hidden);
+
+/* gf_hints_tag - a key that stands for the partition. */
+const char *gf_hints_tag(const struct gf_worker *worker, uint32_t partition);
 
 /* gf_hints_is_served - the partition's writes run on this core now. */
 bool gf_hints_is_served(const struct gf_worker *worker, uint16_t partition);

@@ -39,12 +39,19 @@ static struct gf_keyspace *linked_keyspace(struct gf_site_key *key, enum gf_site
     return edit->partition->databases[db_of(edit->cause.worker, db)];
 }
 
+static bool linked_is_dropped(struct gf_site_key *key, uint64_t item)
+{
+    return gf_gaps_filter_has(gf_container(key, struct gf_linked_key, key)->filter, item);
+}
+
 struct gf_site_key *gf_linked_key_open(struct gf_linked_key *linked, struct gf_key_edit *edit)
 {
     struct gf_worker *worker = edit->cause.worker;
     const struct gf_destination *site = gf_hints_destination(worker, GF_SITE_INDEX);
 
     linked->edit = edit;
+    linked->gaps = gf_gaps_of(edit);
+    linked->filter = linked->gaps.dropped_stamp ? gf_gaps_filter(worker, edit->partition) : NULL;
     linked->key = (struct gf_site_key){
         .name = edit->key,
         .hash = edit->hash,
@@ -52,6 +59,11 @@ struct gf_site_key *gf_linked_key_open(struct gf_linked_key *linked, struct gf_k
         .sequence = gf_survey_sequence(worker),
         .site = site->side,
         .version = site->version,
+        .yields = site->epoch_ms != 0 ? gf_site_role_yields(site->role) : site->side == 1,
+        .evicted_stamp = linked->gaps.evicted_stamp,
+        .epoch_ms = site->epoch_ms,
+        .dropped_stamp = linked->gaps.dropped_stamp,
+        .is_dropped = linked_is_dropped,
         .run = linked_run,
         .keyspace = linked_keyspace,
     };
@@ -147,6 +159,7 @@ static const char *key_refusal(struct view *view, uint32_t at)
                              .hash = gf_keyspace_hash(view->worker->server->hash_seed, name),
                              .now_ms = x->now_ms,
                              .site = site->side,
+                             .epoch_ms = site->epoch_ms,
                              .keyspace = view_keyspace};
     return gf_site_refusal(&view->key, &write, gf_linked_key_races(site)) ?: arrival_refusal(x, at);
 }

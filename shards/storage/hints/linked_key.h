@@ -2,7 +2,7 @@
 #pragma once
 
 #include "modules/sites/sites.h"
-#include "shards/storage/hints/key_edit.h"
+#include "shards/storage/hints/gaps.h"
 
 struct gf_destination;
 struct gf_reply;
@@ -10,6 +10,8 @@ struct gf_reply;
 struct gf_linked_key {
     struct gf_site_key key; /* first */
     struct gf_key_edit *edit;
+    struct gf_gaps gaps;
+    const struct gf_bloom *filter; /* borrowed; or NULL */
 };
 
 /* gf_linked_key_open - while a site is linked. The result lasts as long as `linked` and `edit`. */

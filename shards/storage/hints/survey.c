@@ -19,6 +19,8 @@
 #define PUBLISH_SIZE_MAX 8192u /* ... since keys are evicted for hints that the ledger misses */
 #define SEQUENCE_HIGH_MIN (1u << 21) /* go-fish 0.3.0 answers times, which are far lower */
 #define STUCK_NS UINT64_C(1500000000)
+#define AWAY_NS UINT64_C(3000000000)
+#define FAILING_AWAY_NS UINT64_C(500000000)
 
 /* The last sight of one destination's hints in one partition, which may be lent at a tick. */
 struct sight {
@@ -39,10 +41,12 @@ struct tally {
     uint32_t index;
     uint32_t place; /* of the walk, in gf_worker.owned */
     struct walk walk;
-    int64_t published;   /* this core's part of gf_server.hint_sizes */
-    int64_t unpublished; /* what edits have added since */
-    int64_t node_size;   /* at the last tick */
-    uint64_t moved_ns;   /* when that was last under the limit, or had fallen */
+    int64_t published;        /* this core's part of gf_server.hint_sizes */
+    int64_t unpublished;      /* what edits have added since */
+    int64_t node_size;        /* at the last tick */
+    uint64_t moved_ns;        /* when that was last under the limit, or had fallen */
+    uint64_t delivered_count; /* at the last tick */
+    uint64_t delivered_ns;    /* when that last rose, or this core had no hints */
 };
 
 struct gf_survey {
@@ -53,11 +57,14 @@ struct gf_survey {
 
 /* ---- the limit ------------------------------------------------------------------------------- */
 
+uint64_t gf_survey_usual_limit(const struct gf_worker *worker)
+{
+    return worker->settings.maxmemory / MAXMEMORY_PART ?: LIMIT_DEFAULT;
+}
+
 uint64_t gf_survey_limit(const struct gf_worker *worker)
 {
-    const struct gf_settings *settings = &worker->settings;
-
-    return settings->hints_max_size ?: settings->maxmemory / MAXMEMORY_PART ?: LIMIT_DEFAULT;
+    return worker->settings.hints_max_size ?: gf_survey_usual_limit(worker);
 }
 
 static int64_t node_size(const struct gf_worker *worker, uint32_t index)
@@ -88,9 +95,23 @@ uint32_t gf_survey_stuck(const struct gf_worker *worker)
     const struct gf_survey *survey = worker->hints->survey;
     uint32_t set = 0;
 
-    for (uint32_t i = 0; survey && i < GF_DESTINATIONS_MAX; i++)
-        set |= (uint32_t)(worker->core->now_ns > survey->tallies[i].moved_ns + STUCK_NS) << i;
+    for (uint32_t i = 0; survey && i < GF_DESTINATIONS_MAX; i++) {
+        const struct gf_destination *it = gf_hints_destination(worker, i);
+        uint64_t patience_ns = it && it->version > 1 ? AWAY_NS + STUCK_NS : STUCK_NS;
+
+        set |= (uint32_t)(worker->core->now_ns > survey->tallies[i].moved_ns + patience_ns) << i;
+    }
     return set & gf_survey_full(worker);
+}
+
+bool gf_survey_site_is_away(const struct gf_worker *worker)
+{
+    const struct gf_hints *hints = worker->hints;
+
+    return hints->survey &&
+           worker->core->now_ns >
+               hints->survey->tallies[GF_SITE_INDEX].delivered_ns +
+                   (hints->figures[GF_SITE_INDEX].error[0] ? FAILING_AWAY_NS : AWAY_NS);
 }
 
 static void tally_publish(struct tally *tally, int64_t size)
@@ -116,8 +137,10 @@ static struct gf_survey *survey_of(struct gf_worker *worker)
         return survey;
     survey = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*survey) + count * sizeof(survey->sights[0]));
     for (uint32_t i = 0; i < GF_DESTINATIONS_MAX; i++)
-        survey->tallies[i] =
-            (struct tally){.worker = worker, .index = i, .moved_ns = worker->core->now_ns};
+        survey->tallies[i] = (struct tally){.worker = worker,
+                                            .index = i,
+                                            .moved_ns = worker->core->now_ns,
+                                            .delivered_ns = worker->core->now_ns};
     survey->sequence = (gf_worker_seed(worker) >> (GF_SEQUENCE_BITS + 2) | SEQUENCE_HIGH_MIN)
                        << GF_SEQUENCE_BITS;
     return worker->hints->survey = survey;
@@ -266,6 +289,9 @@ static void tally_tick(struct tally *tally)
     tally->node_size = node_size(worker, tally->index);
     if (tally->node_size < size_before || !(gf_survey_full(worker) >> tally->index & 1))
         tally->moved_ns = worker->core->now_ns;
+    if (figures->keys_count == 0 || figures->delivered_count != tally->delivered_count)
+        tally->delivered_ns = worker->core->now_ns;
+    tally->delivered_count = figures->delivered_count;
 }
 
 void gf_survey_stream(const struct gf_key_edit *edit, uint32_t index)

@@ -24,16 +24,23 @@ void gf_survey_add(struct gf_worker *worker, struct gf_partition *partition, uin
 /* gf_survey_stream - the stream of this feed, which `edit` is for, has changed. */
 void gf_survey_stream(const struct gf_key_edit *edit, uint32_t index);
 
-/* gf_survey_limit - bytes that the node may hold for one destination. */
+/* gf_survey_limit - bytes that the node may hold for one destination.
+ * gf_survey_usual_limit - the same without the option `hints-max-size`. */
 uint64_t gf_survey_limit(const struct gf_worker *worker);
+uint64_t gf_survey_usual_limit(const struct gf_worker *worker);
 
 /* gf_survey_above - the destinations for which the node holds more than `size` bytes.
  * gf_survey_full - more than the limit. */
 uint32_t gf_survey_above(const struct gf_worker *worker, uint64_t size);
 uint32_t gf_survey_full(const struct gf_worker *worker);
 
-/* gf_survey_stuck - those that have been full for 1.5 s, without getting smaller. */
+/* gf_survey_stuck - those that have been full for 1.5 s, without getting smaller. A link that
+ * can drop its hints gets the time for that. */
 uint32_t gf_survey_stuck(const struct gf_worker *worker);
+
+/* gf_survey_site_is_away - hints of this core wait, and the other site has taken none for 3 s; or
+ * for half a second, and the last round has failed. */
+bool gf_survey_site_is_away(const struct gf_worker *worker);
 
 /* A core's *sequence* numbers the calls of SITE.WAIT, which must not depend on clocks. Its high
  * bits are random, so that the numbers of another core or process are told apart.

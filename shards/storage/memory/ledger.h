@@ -36,7 +36,7 @@ struct gf_ledger {
     uint64_t seen_written_size;      /* of the node, at the last gf_ledger_excused_size */
     struct gf_debt passing, queued;  /* the same */
     int64_t excused_size;            /* the same, without the budget of passing.h */
-    uint64_t written_ns;             /* when seen_written_size last changed, or a long request came */
+    uint64_t written_ns;             /* of the last write or long request that it saw */
 };
 
 /* Of the node. */

@@ -455,7 +455,7 @@ Test(sites, one_field_in_a_million_sends_little)
 Test(sites, a_large_value_comes_in_parts_and_appears_whole)
 {
     fill(&a, true, 10000);
-    cr_assert_null(gf_site_adopt(site_key(&a, KEY)));
+    cr_assert_null(gf_site_adopt(site_key(&a, KEY), GF_SITE_MERGES));
     for (uint32_t i = 0; i < 10; i++)
         cr_assert(site_send(&a, &b));
     EXEC_EXPECT(&b.exec, "EXISTS k", ":0\r\n");
@@ -474,8 +474,8 @@ Test(sites, the_first_site_wins_where_both_first_copies_have_a_cell)
     (void)exec_run(&a.exec, "HSET k both a first a");
     (void)exec_run(&b.exec, "HSET k both b second b");
     (void)exec_run(&b.exec, "EXPIRE k 1000");
-    cr_assert_null(gf_site_adopt(site_key(&a, KEY)));
-    cr_assert_null(gf_site_adopt(site_key(&b, KEY)));
+    cr_assert_null(gf_site_adopt(site_key(&a, KEY), GF_SITE_MERGES));
+    cr_assert_null(gf_site_adopt(site_key(&b, KEY), GF_SITE_MERGES));
     both_answer("HMGET k both second", "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
     both_answer("TTL k", ":-1\r\n");
 }
@@ -483,7 +483,7 @@ Test(sites, the_first_site_wins_where_both_first_copies_have_a_cell)
 Test(sites, a_first_copy_leaves_no_stamps_and_its_receipt_confirms_no_later_write)
 {
     (void)exec_run(&a.exec, "SET k old");
-    cr_assert_null(gf_site_adopt(site_key(&a, KEY)));
+    cr_assert_null(gf_site_adopt(site_key(&a, KEY), GF_SITE_MERGES));
     cr_assert_null(deliver().refusal);
     cr_expect_not(gf_site_confirm(site_key(&a, KEY), gf_site_bytes(&receipt)));
     cr_expect_eq(site_digest(&a, GF_SITE_STAMPS) | site_digest(&b, GF_SITE_STAMPS), 0);
@@ -497,7 +497,7 @@ Test(sites, a_sequel_ends_with_its_value)
     struct gf_buf second = {0};
 
     fill(&a, true, 1000);
-    cr_assert_null(gf_site_adopt(site_key(&a, KEY)));
+    cr_assert_null(gf_site_adopt(site_key(&a, KEY), GF_SITE_MERGES));
     cr_assert_null(deliver().refusal);
     cr_expect(gf_site_read_sequel(site_key(&a, KEY), gf_site_bytes(&receipt), &message, &second));
     run(&a, "SET k 1");
@@ -620,7 +620,7 @@ Test(sites, what_cannot_be_merged_is_refused)
         cr_expect(strstr(site_run(&a, "%s", lines[i][0]), lines[i][1]), "%s", lines[i][0]);
     run(&a, "DECR n");
     (void)exec_run(&b.exec, "XADD k * f v");
-    cr_expect(strstr(gf_site_adopt(site_key(&b, KEY)), "a stream"));
+    cr_expect(strstr(gf_site_adopt(site_key(&b, KEY), GF_SITE_MERGES), "a stream"));
 }
 
 Test(sites, a_value_that_one_write_takes_past_its_limit_is_sent)
@@ -629,7 +629,7 @@ Test(sites, a_value_that_one_write_takes_past_its_limit_is_sent)
     for (uint32_t i = 0; i < 31; i++)
         cr_assert_eq(site_run(&a, "BF.ADD k %u", i)[0], ':');
     cr_expect(strstr(site_run(&a, "BF.ADD k more"), "1 MiB"));
-    cr_expect_null(gf_site_adopt(site_key(&a, KEY)));
+    cr_expect_null(gf_site_adopt(site_key(&a, KEY), GF_SITE_MERGES));
     both_answer("BF.CARD k", ":31\r\n");
 }
 

@@ -1,4 +1,4 @@
-add_library(sim_sites_parts OBJECT episodes.c)
+add_library(sim_sites_parts OBJECT episodes.c upsets.c)
 target_include_directories(sim_sites_parts PUBLIC ${CMAKE_SOURCE_DIR}/test)
 target_link_libraries(sim_sites_parts PUBLIC module_fixtures)
 

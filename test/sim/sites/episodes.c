@@ -58,7 +58,7 @@ static void write_floats(struct sites_run *run, uint8_t site)
     (void)play(run, site, PICK(run, lines));
 }
 
-/* These floats add up exactly. */
+/* These floats add up exactly. A filter whose marks were dropped may count fewer items. */
 static void write_additions(struct sites_run *run, uint8_t site)
 {
     static const char *const lines[] = {
@@ -73,7 +73,7 @@ static void write_additions(struct sites_run *run, uint8_t site)
         "BF.INSERT g ERROR 0.0000001 CAPACITY 1000 ITEMS ! !",
     };
 
-    (void)play(run, site, PICK(run, lines));
+    (void)play(run, site, lines[sites_below(run, GF_COUNT(lines) - (run->episode->upsets != 0))]);
 }
 
 /* Few of the first site's keys get their deadline before the second site writes them. */
@@ -244,6 +244,24 @@ static void write_one_site(struct sites_run *run, uint8_t site)
         write_large(run, 0);
 }
 
+/* Site 1 dies with unsent writes, so all writes of site 0 that meet them are later. */
+static void write_return(struct sites_run *run, uint8_t site)
+{
+    bool is_dead = site_digest(&run->sites[0], GF_SITE_UNCONFIRMED) != 0 ||
+                   run->comparison.stage != SITES_COMPARED;
+
+    if (site == 0 ? sites_below(run, 3) == 0 || is_dead : !is_dead)
+        write_later(run, site);
+}
+
+static void write_all(struct sites_run *run, uint8_t site)
+{
+    if (run->mix >> 5 & 7)
+        (run->mix >> 2 & 7 ? write_mixed : write_lists)(run, site);
+    else
+        write_large(run, site);
+}
+
 /* Site 1 renews a session for as long as it has it. */
 static void write_session(struct sites_run *run, uint8_t site)
 {
@@ -304,5 +322,40 @@ const struct sites_episode sites_episodes[] = {
     {.name = "large", .write = write_large, .has_first_copy = true, .is_updated = true},
     {.name = "lists", .write = write_lists, .is_updated = true},
     {.name = "any", .write = write_any, .is_updated = true},
+    {.name = "survivor",
+     .write = write_one_site,
+     .is_exact = true,
+     .has_one_clock = true,
+     .upsets = SITES_FIRST_DROPS | SITES_FILTER_ERRS},
+    {.name = "return",
+     .write = write_return,
+     .is_exact = true,
+     .has_one_clock = true,
+     .upsets = SITES_FIRST_DROPS},
+    {.name = "dropped-counters",
+     .write = write_counters,
+     .is_exact = true,
+     .upsets = SITES_FIRST_DROPS | SITES_SECOND_DROPS},
+    {.name = "dropped-additions",
+     .write = write_additions,
+     .is_exact = true,
+     .upsets = SITES_FIRST_DROPS},
+    {.name = "dropped-queue",
+     .write = write_queue,
+     .ends_well = queue_is_whole,
+     .upsets = SITES_FIRST_DROPS},
+    {.name = "dropped",
+     .write = write_all,
+     .upsets = SITES_FIRST_DROPS | SITES_SECOND_DROPS | SITES_FILTER_ERRS},
+    {.name = "restored",
+     .write = write_one_site,
+     .is_exact = true,
+     .has_one_clock = true,
+     .upsets = SITES_FIRST_DROPS | SITES_SECOND_GOES_BACK},
+    {.name = "epochs", .write = write_all, .upsets = SITES_FIRST_DROPS | SITES_SECOND_GOES_BACK},
+    {.name = "cache", .write = write_all, .upsets = SITES_SECOND_EVICTS | SITES_SECOND_DROPS},
+    {.name = "caches",
+     .write = write_all,
+     .upsets = SITES_FIRST_EVICTS | SITES_SECOND_EVICTS | SITES_FIRST_DROPS},
     {0},
 };

@@ -14,9 +14,9 @@
 /* A message on its way, and then its confirmation on the way back. */
 struct packet {
     struct gf_buf name, message, receipt;
-    uint64_t read_ms, due_ms;
+    uint64_t read_ms, due_ms, resend_ms;
     uint8_t from;
-    bool is_used, is_merged;
+    bool is_used, is_merged, wants_value;
 };
 
 static struct sites_run run;
@@ -36,7 +36,7 @@ static bool chance(uint32_t percent)
     return sites_below(&run, 100) < percent;
 }
 
-static void time_pass(uint64_t time_ms)
+void sites_time_pass(uint64_t time_ms)
 {
     site_advance(&run.sites[0], time_ms);
     site_advance(&run.sites[1], time_ms);
@@ -102,7 +102,10 @@ static void packet_arrive(struct packet *packet)
         printf("site %u %s %.*s of %" PRIu64 " ms\n", at, packet->is_merged ? "confirms" : "merges",
                (int)key->name.size, key->name.data, packet->read_ms - START_MS);
     if (packet->is_merged) {
-        (void)gf_site_confirm(key, gf_site_bytes(&packet->receipt));
+        if (packet->wants_value)
+            gf_site_resend(key, packet->resend_ms);
+        else
+            (void)gf_site_confirm(key, gf_site_bytes(&packet->receipt));
         packet->is_used = chance(20);
         packet->is_merged = chance(30);
     } else {
@@ -110,6 +113,8 @@ static void packet_arrive(struct packet *packet)
         check(!merged.refusal || merged.is_early, merged.refusal);
         packet->is_used = chance(85);
         packet->is_merged = !merged.refusal;
+        packet->wants_value = merged.wants_value;
+        packet->resend_ms = merged.resend_ms;
     }
     check(!run.episode->holds || run.episode->holds(&run), "a reader sees what it must not");
     packet_delay(packet);
@@ -123,6 +128,12 @@ static void packets_deliver(void)
     }
 }
 
+void sites_messages_lose(uint64_t read_ms)
+{
+    for (uint32_t i = 0; i < PACKETS_MAX; i++)
+        packets[i].is_used &= packets[i].read_ms > read_ms;
+}
+
 /* ---- a run ---- */
 
 static void keys_adopt(void)
@@ -130,7 +141,7 @@ static void keys_adopt(void)
     struct gf_loader keys = site_names(&run.sites[0], GF_SITE_DATA, &names);
 
     while (gf_loader_left(&keys) > 0)
-        (void)gf_site_adopt(site_key(&run.sites[0], gf_load_bytes(&keys)));
+        (void)gf_site_adopt(site_key(&run.sites[0], gf_load_bytes(&keys)), GF_SITE_MERGES);
 }
 
 static void run_begin(void)
@@ -147,12 +158,28 @@ static void run_begin(void)
     site_fixture_reset(&run.sites[1], START_MS - SKEW_MS + skew_ms);
     for (uint32_t i = 0; i < PACKETS_MAX; i++)
         packets[i].is_used = false;
+    sites_upsets_begin(&run);
     for (uint32_t i = 0; run.episode->has_first_copy && i < fields; i++) {
         char line[40];
 
         (void)snprintf(line, sizeof(line), "HSET h a 7 %u 1000", i);
         (void)exec_run(&run.sites[0].exec, line);
         (void)exec_run(&run.alone.exec, line);
+    }
+}
+
+/* A site may have evicted a key. If it has one, that is the whole value. */
+static void caches_check(void)
+{
+    struct gf_loader keys = site_names(&run.sites[1], GF_SITE_DATA, &names);
+
+    while (gf_loader_left(&keys) > 0) {
+        struct gf_bytes name = gf_load_bytes(&keys);
+        uint64_t digest = site_key_digest(&run.sites[0], GF_SITE_DATA, name);
+
+        check(digest == site_key_digest(&run.sites[1], GF_SITE_DATA, name) ||
+                  (digest == 0 && run.sites[0].key.evicted_stamp != 0),
+              "the sites differ");
     }
 }
 
@@ -164,7 +191,12 @@ static void values_check(void)
 
     if (run.traces)
         printf("the network heals, from site %u\n", first);
+    sites_comparison_finish(&run);
     site_settle(&run.sites[first], &run.sites[!first]);
+    if (run.sites[0].key.evicted_stamp != 0 || run.sites[1].key.evicted_stamp != 0) {
+        caches_check();
+        return;
+    }
     digest = site_digest(&run.sites[0], GF_SITE_DATA);
     check(digest == site_digest(&run.sites[1], GF_SITE_DATA), "the sites differ");
     check(!run.episode->is_exact || digest == site_digest(&run.alone, GF_SITE_DATA),
@@ -180,10 +212,10 @@ static void run_storm(void)
     uint32_t write_percent = chance(50) ? 20 : 60;
 
     for (uint32_t left = 10 + sites_below(&run, 110); left > 0; left--) {
-        time_pass(pauses_ms[sites_below(&run, GF_COUNT(pauses_ms))]);
+        sites_time_pass(pauses_ms[sites_below(&run, GF_COUNT(pauses_ms))]);
         for (uint8_t site = 0; site < 2; site++) {
             if (run.episode->has_one_clock)
-                time_pass(1);
+                sites_time_pass(1);
             if (chance(3))
                 run.sites[site].key.version = GF_SITE_VERSION;
             if (chance(write_percent))
@@ -196,6 +228,8 @@ static void run_storm(void)
             keys_adopt();
             needs_copy = false;
         }
+        if (run.episode->upsets != 0)
+            sites_upsets_step(&run);
         packets_deliver();
         if (!needs_copy && chance(5))
             values_check();
@@ -219,7 +253,7 @@ static void stamps_check(struct gf_site_key *key)
         struct gf_site_cell cell;
 
         gf_site_hint_find(&hint, id, false, &cell);
-        check(!cell.has_record ||
+        check(!cell.has_record || cell.is_void ||
                   (id.size > 0 && gf_site_cell_has_sums(&cell) &&
                    gf_site_get(key, gf_site_find(key, GF_SITE_DATA), id, cell.text, &cell.base)),
               "a stamp is never forgotten");
@@ -245,7 +279,7 @@ static void run_calm(void)
             site_send(&run.sites[!first], &run.sites[first]))
             quiet = 0;
         values_check();
-        time_pass(quiet < 11 ? 10000 : 0);
+        sites_time_pass(quiet < 11 ? 10000 : 0);
     }
     for (uint8_t i = 0; i < 2; i++) {
         struct gf_loader keys = site_names(&run.sites[i], GF_SITE_STAMPS, &names);
@@ -305,6 +339,7 @@ int main(int argc, char **argv)
     site_fixture_deinit(&run.sites[0]);
     site_fixture_deinit(&run.sites[1]);
     site_fixture_deinit(&run.alone);
+    sites_upsets_deinit(&run);
     printf("%" PRIu64 " runs end well\n", count);
     return count > 0 ? 0 : 2;
 }

@@ -1,0 +1,250 @@
+/* See dropped.h. */
+#include "modules/sites/dropped.h"
+
+#include "core/hash.h"
+#include "modules/sites/sites.h"
+
+/* What an item says of its key. These are stored, inside of hashes. */
+enum item {
+    ITEM_FLOOR = 1,
+    ITEM_DEADLINE,
+    ITEM_CELLS, /* some have changed; one without sums has an item of its own */
+    ITEM_MARKS, /* some of those are marks */
+    ITEM_CELL,
+    ITEM_EXPIRY, /* in the place of its floor */
+    ITEM_KIND,   /* plus the enum gf_site_kind of some cell that it has removed */
+};
+
+static uint64_t item_of(const struct gf_site_key *key, uint32_t item)
+{
+    return gf_hash64(key->name.data, key->name.size, item);
+}
+
+static uint64_t cell_item_of(const struct gf_site_key *key, struct gf_bytes id)
+{
+    return gf_hash64(id.data, id.size, item_of(key, ITEM_CELL));
+}
+
+/* Ranks and a filter's items only add, so no write beats another. */
+static bool needs_item(struct gf_bytes id)
+{
+    return gf_site_id_kind(id) != GF_SITE_RANK && gf_site_id_kind(id) < GF_SITE_ITEM;
+}
+
+/* ---- reviving ---- */
+
+static uint64_t stamp_of(const struct gf_site_hint *hint, uint32_t item)
+{
+    struct gf_site_key *key = hint->key;
+
+    return key->is_dropped(key, item_of(key, item)) ? key->dropped_stamp : GF_STAMP_NEVER;
+}
+
+static void floor_revive(struct gf_site_hint *hint, uint64_t floor)
+{
+    if (floor <= hint->head.floor || floor < hint->head.draft_floor)
+        return;
+    gf_site_hint_set_floor(hint, floor);
+    if (!gf_site_find_key(hint->key, GF_SITE_DATA))
+        hint->head.cause.deleted_stamp = floor;
+}
+
+/* A hint with a draft is never dropped, so the floor has none to remove. */
+static void head_revive(struct gf_site_hint *hint)
+{
+    uint64_t floor = stamp_of(hint, ITEM_FLOOR), deadline = stamp_of(hint, ITEM_DEADLINE);
+
+    GF_ASSERT(hint->head.draft_floor == GF_STAMP_NEVER);
+    floor_revive(hint, floor);
+    if (gf_site_find_key(hint->key, GF_SITE_DATA))
+        deadline = gf_stamp_max(deadline, floor);
+    if (deadline > hint->head.deadline_stamp)
+        gf_site_hint_stamp_deadline(hint, deadline);
+    hint->head.top = gf_stamp_max(hint->head.top, deadline);
+}
+
+void gf_site_dropped_revive(struct gf_site_hint *hint)
+{
+    bool is_due = hint->is_new || hint->head.is_dropped;
+
+    hint->head.is_dropped = false;
+    if (hint->key->dropped_stamp == GF_STAMP_NEVER)
+        return;
+    if (hint->is_new) /* no receipt of the dropped head may fit this one */
+        hint->head.step = hint->key->now_ms;
+    if (is_due)
+        head_revive(hint);
+    hint->dropped_cells = stamp_of(hint, ITEM_CELLS);
+    hint->dropped_marks = hint->dropped_cells ? stamp_of(hint, ITEM_MARKS) : GF_STAMP_NEVER;
+    hint->head.top = gf_stamp_max(hint->head.top, hint->dropped_cells);
+}
+
+bool gf_site_dropped_has_cell(const struct gf_site_hint *hint, struct gf_bytes id)
+{
+    return hint->dropped_cells > hint->head.floor && needs_item(id) &&
+           (hint->dropped_marks != GF_STAMP_NEVER || !gf_site_kind_is_mark(gf_site_id_kind(id))) &&
+           hint->key->is_dropped(hint->key, cell_item_of(hint->key, id));
+}
+
+bool gf_site_dropped_has_key(const struct gf_site_hint *hint)
+{
+    return hint->dropped_cells != GF_STAMP_NEVER ||
+           (hint->key->dropped_stamp != GF_STAMP_NEVER &&
+            (stamp_of(hint, ITEM_FLOOR) || stamp_of(hint, ITEM_DEADLINE)));
+}
+
+bool gf_site_dropped_has_expiry(const struct gf_site_hint *hint)
+{
+    return hint->key->dropped_stamp != GF_STAMP_NEVER && hint->head.floor == GF_STAMP_NEVER &&
+           hint->dropped_cells == GF_STAMP_NEVER && stamp_of(hint, ITEM_EXPIRY) != GF_STAMP_NEVER;
+}
+
+bool gf_site_dropped_has_other_kind(const struct gf_site_hint *hint, enum gf_site_kind kind)
+{
+    for (uint32_t it = GF_SITE_WHOLE; hint->dropped_cells != 0 && it <= GF_SITE_ELEMENT; it++) {
+        if (it != kind && stamp_of(hint, ITEM_KIND + it) != GF_STAMP_NEVER)
+            return true;
+    }
+    return false;
+}
+
+void gf_site_dropped_store_cells(struct gf_site_hint *hint)
+{
+    struct gf_site_walk walk = {.key = hint->key, .db = GF_SITE_DATA};
+    struct gf_site_cell cell;
+
+    for (struct gf_bytes id; gf_site_walk_next(&walk, &id);) {
+        gf_site_hint_find(hint, id, true, &cell);
+        if (cell.is_dropped)
+            gf_site_hint_store(hint, &cell, true);
+    }
+    gf_site_hint_flush(hint);
+}
+
+void gf_site_dropped_cover_marks(struct gf_site_hint *hint)
+{
+    uint64_t floor = hint->head.floor;
+    bool was_replaced = gf_site_replacement_is_unconfirmed(&hint->head) && !hint->head.covers_marks;
+
+    floor_revive(hint, hint->dropped_marks);
+    hint->head.covers_marks |= hint->head.floor != floor && !was_replaced;
+}
+
+/* ---- dropping ---- */
+
+struct drop {
+    struct gf_site_hint hint;
+    struct gf_buf *items;
+    bool has_floor, has_cells, has_marks;
+    uint32_t removed_kinds; /* a bit for each */
+};
+
+static void item_add(struct drop *drop, uint64_t item)
+{
+    gf_buf_add(drop->items, (struct gf_bytes){(const char *)&item, sizeof(item)});
+}
+
+/* An expiry needs no floor if the other site knows the deadline: its own copy expires, or comes
+ * back because it was renewed. */
+static bool floor_is_unconfirmed(const struct gf_site_hint *hint)
+{
+    const struct gf_site_head *head = &hint->head;
+    const struct gf_site_cause *cause = &head->cause;
+
+    if (head->covers_marks)
+        return false;
+    if (head->phase == GF_SITE_SEND_FLOOR)
+        return cause->expired_ms == 0 || cause->expired_stamp != GF_STAMP_NEVER ||
+               cause->deleted_stamp != GF_STAMP_NEVER || hint->dropped_cells != GF_STAMP_NEVER;
+    return gf_stamp_is_of(head->floor, hint->key->site) &&
+           (head->phase == GF_SITE_SEND_END ||
+            (head->phase == GF_SITE_SEND_VALUE && head->cursor != 0));
+}
+
+static void record_drop(struct drop *drop, struct gf_bytes id)
+{
+    struct gf_site_hint *hint = &drop->hint;
+    struct gf_site_cell cell;
+
+    drop->has_cells = true;
+    drop->has_marks |= gf_site_kind_is_mark(gf_site_id_kind(id));
+    gf_site_hint_load(hint, gf_site_find(hint->key, GF_SITE_DATA), id, &cell);
+    if (gf_site_cell_has_sums(&cell)) {
+        gf_site_hint_store(hint, &cell, false);
+        return;
+    }
+    /* A later stamp for a push would undo the other site's pop of that element. */
+    if (needs_item(id) && !(cell.has_base && gf_site_id_kind(id) == GF_SITE_ELEMENT))
+        item_add(drop, cell_item_of(hint->key, id));
+    drop->removed_kinds |= (uint32_t)!cell.has_base << gf_site_id_kind(id);
+    if (gf_site_find(hint->key, GF_SITE_STAMPS))
+        (void)GF_SITE_RUN(hint->key, GF_SITE_STAMPS, "HDEL", id);
+}
+
+static void records_drop(struct drop *drop)
+{
+    struct gf_site_walk walk = {.key = drop->hint.key, .db = GF_SITE_UNCONFIRMED};
+
+    for (struct gf_bytes id; gf_site_walk_next(&walk, &id);)
+        record_drop(drop, id);
+}
+
+/* Late messages must still meet the stamps that no item stands for. */
+static bool head_is_needed(const struct drop *drop)
+{
+    const struct gf_site_head *head = &drop->hint.head;
+
+    return !drop->has_floor &&
+           (head->floor != GF_STAMP_NEVER || gf_site_hint_marks_string(&drop->hint) ||
+            (head->deadline_stamp > GF_STAMP_OLD && !head->sends_deadline) ||
+            gf_site_find(drop->hint.key, GF_SITE_STAMPS));
+}
+
+static void head_drop(struct drop *drop)
+{
+    struct gf_site_hint *hint = &drop->hint;
+    struct gf_site_head *head = &hint->head;
+    bool is_needed = head_is_needed(drop);
+
+    gf_site_hint_flush(hint);
+    gf_site_run_plain(hint->key, GF_SITE_UNCONFIRMED, "DEL");
+    if (drop->has_floor && gf_site_find(hint->key, GF_SITE_STAMPS))
+        gf_site_run_plain(hint->key, GF_SITE_STAMPS, "DEL");
+    if (!is_needed)
+        return;
+    if (head->phase == GF_SITE_SEND_FLOOR) /* the other site is to hear of no such floor */
+        head->floor = GF_STAMP_NEVER;
+    head->sends_deadline = false;
+    head->cause = (struct gf_site_cause){0};
+    head->is_dropped = true;
+    gf_site_hint_restart(hint, GF_SITE_SEND_RECORDS);
+    (void)gf_site_hint_close(hint);
+}
+
+uint64_t gf_site_drop(struct gf_site_key *key, struct gf_buf *items)
+{
+    struct drop drop = {.items = items};
+    const struct gf_site_head *head = &drop.hint.head;
+
+    GF_ASSERT(key->version > 1);
+    gf_site_hint_open(&drop.hint, key);
+    if (head->since_ms == 0 || head->draft_floor != GF_STAMP_NEVER)
+        return GF_STAMP_NEVER;
+    drop.has_floor = floor_is_unconfirmed(&drop.hint);
+    if (drop.has_floor)
+        item_add(&drop, item_of(key, ITEM_FLOOR));
+    else
+        records_drop(&drop);
+    if (head->sends_deadline && !(drop.has_floor && gf_site_find_key(key, GF_SITE_DATA)))
+        item_add(&drop, item_of(key, ITEM_DEADLINE));
+    if (!drop.has_floor && head->cause.expired_ms != 0)
+        item_add(&drop, item_of(key, ITEM_EXPIRY));
+    if (drop.has_cells)
+        item_add(&drop, item_of(key, ITEM_CELLS));
+    if (drop.has_marks)
+        item_add(&drop, item_of(key, ITEM_MARKS));
+    for (uint32_t rest = drop.removed_kinds; rest != 0; rest &= rest - 1)
+        item_add(&drop, item_of(key, ITEM_KIND + (uint32_t)__builtin_ctz(rest)));
+    head_drop(&drop);
+    return gf_stamp_after(gf_stamp_max(head->top, gf_stamp_at(key->now_ms)), key->site);
+}
