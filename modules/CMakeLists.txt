@@ -18,6 +18,7 @@ gf_library(modules
   sites/replace.c
   sites/refusal.c
   sites/send.c
+  sites/tail.c
   sites/value.c
   sites/write.c
 

@@ -18,7 +18,7 @@
 
 _Static_assert(GF_SITE_AHEAD_MS < FORGOTTEN_AGE_MS, "clocks differ by less than that age");
 _Static_assert(2 * GF_SITE_TICKET_MS <= GF_SITE_KEEP_MS, "a stamp outlasts receipt and message");
-_Static_assert(HEAD_NUMBERS == 24, "another head needs another HEAD_VERSION");
+_Static_assert(HEAD_NUMBERS == 25, "another head needs another HEAD_VERSION");
 
 /* ---- reading ---- */
 
@@ -41,14 +41,26 @@ static void head_parse(const struct gf_dict_entry *entry, struct gf_site_head *r
     memcpy(ret_head, numbers, sizeof(numbers));
 }
 
-struct gf_site_since gf_site_unconfirmed_since(const struct gf_object *hint)
+static struct gf_site_head head_of(const struct gf_object *hint)
 {
     struct gf_site_head head = {0};
     struct gf_dict_entry entry;
 
     if (gf_site_field(hint, HEAD_NAME, &entry))
         head_parse(&entry, &head);
+    return head;
+}
+
+struct gf_site_since gf_site_unconfirmed_since(const struct gf_object *hint)
+{
+    struct gf_site_head head = head_of(hint);
+
     return (struct gf_site_since){.time_ms = head.since_ms, .sequence = head.since_sequence};
+}
+
+bool gf_site_unconfirmed_has_marks(const struct gf_object *hint)
+{
+    return head_of(hint).marks != GF_SITE_NONE;
 }
 
 /* One site has gone back to older data, or has lost to the other. */
@@ -408,6 +420,7 @@ void gf_site_hint_set_floor(struct gf_site_hint *hint, uint64_t floor)
     GF_ASSERT(floor > head->floor);
     head->floor = floor;
     head->covers_marks = false;
+    head->tail_start = 0;
     head->top = gf_stamp_max(head->top, floor);
     head->cause = (struct gf_site_cause){.deleted_stamp = head->cause.deleted_stamp};
     draft_remove(hint);

@@ -60,6 +60,7 @@ struct gf_site_head {
     uint64_t renewed_step; /* the other site has dropped what was sent before this step */
     uint64_t is_dropped;   /* 1: what was unconfirmed is in the filter now (dropped.h) */
     uint64_t covers_marks; /* 1: the floor is no write, but only carries dropped marks */
+    uint64_t tail_start; /* the floor is an APPEND to so many bytes that were confirmed (tail.h) */
 };
 
 /* A client of this site has replaced the value, and the other site has not confirmed that. */

@@ -5,6 +5,7 @@
 #include "modules/sites/dropped.h"
 #include "modules/sites/marks.h"
 #include "modules/sites/order.h"
+#include "modules/sites/tail.h"
 
 /* Two versions of a cell, and what they become. */
 struct meeting {
@@ -31,7 +32,8 @@ static bool value_increment(struct gf_site_merge *merge, const struct meeting *i
 static bool ground_set(struct gf_site_merge *merge, const struct gf_site_cell *cell,
                        struct gf_bytes value, struct gf_bytes order)
 {
-    if (!gf_site_set(merge->key, cell->id, value, merge->hint.head.deadline_ms))
+    if (!gf_site_tail_append(merge, value) &&
+        !gf_site_set(merge->key, cell->id, value, merge->hint.head.deadline_ms))
         return false;
     if (order.size > 0)
         gf_site_order_restore(merge->key, order);
@@ -275,6 +277,7 @@ static void cells_merge(struct gf_site_merge *merge)
            gf_site_message_next(&message->cells, message->version, &cell)) {
         if (ground_is_known(message, &cell))
             cell.stamp = GF_STAMP_OLD;
+        gf_site_tail_join(merge, &cell);
         cell_merge(merge, &cell, false);
     }
 }
@@ -350,6 +353,8 @@ struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes mes
             .wants_value = merge.message.live_top != GF_STAMP_NEVER,
             .resend_ms =
                 gf_stamp_max(key->now_ms, (key->evicted_stamp >> GF_STAMP_TIME_SHIFT) + 1)};
+    if (!gf_site_tail_fits(&merge))
+        return (struct gf_site_merged){.wants_value = true, .resend_ms = GF_SITE_RESEND_UNCUT};
     if (merge.message.version > key->version)
         head->version = merge.message.version;
     if (head->exists && head->since_ms != 0)
@@ -360,6 +365,7 @@ struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes mes
     gf_site_deadline_merge(&merge.hint, &merge.message, had_value);
     if (!is_drafted)
         cells_merge(&merge);
+    gf_buf_deinit(&merge.joined);
     survivors_merge(&merge);
     gf_site_replace_delete(&merge);
     gf_site_deadline_apply(&merge.hint, &merge.message);

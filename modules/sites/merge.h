@@ -16,7 +16,8 @@ struct gf_site_merge {
     /* The cells that outlast the erased value: each is 1 if it is unconfirmed or else 0, and then
      * as in a message. They are merged after the message's own. */
     struct gf_buf survivors;
-    uint64_t last_write; /* the latest stamp of what arrives, or is unconfirmed here */
+    struct gf_buf joined; /* see tail.h */
+    uint64_t last_write;  /* the latest stamp of what arrives, or is unconfirmed here */
     struct gf_site_merged result;
 };
 

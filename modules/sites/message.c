@@ -1,18 +1,20 @@
 /* Writes and checks messages. */
 #include "modules/sites/message.h"
 
+#include "core/hash.h"
 #include "modules/keyspace/payload.h"
 #include "modules/sites/marks.h"
-#include "modules/sites/sites.h"
+#include "modules/sites/tail.h"
 
 static const struct gf_keyspace_context *context_of(struct gf_site_key *key)
 {
     return gf_keyspace_context_of(key->keyspace(key, GF_SITE_DATA));
 }
 
-size_t gf_site_message_begin(struct gf_buf *out, const struct gf_site_hint *hint)
+size_t gf_site_message_begin(struct gf_buf *out, struct gf_site_hint *hint)
 {
     const struct gf_site_head *head = &hint->head;
+    struct gf_bytes known = gf_site_tail_known(hint);
     size_t part_at;
 
     gf_site_put_u64(out, gf_site_hint_version(hint));
@@ -34,6 +36,10 @@ size_t gf_site_message_begin(struct gf_buf *out, const struct gf_site_hint *hint
                              ? GF_STAMP_NEVER
                              : gf_stamp_max(head->floor, GF_STAMP_OLD));
     gf_site_put_u64(out, !head->sends_deadline && !gf_site_find_key(hint->key, GF_SITE_DATA));
+    if (head->phase == GF_SITE_SEND_FLOOR)
+        gf_site_put_u64(out, known.size);
+    if (known.size > 0)
+        gf_site_put_u64(out, gf_hash64(known.data, known.size, 0));
     return part_at;
 }
 
@@ -168,6 +174,8 @@ static void front_load(struct gf_loader *loader, uint8_t sender, struct gf_site_
         message->part = gf_site_load_up_to(loader, GF_SITE_PART_END);
         message->part_floor = gf_load_u64(loader);
         message->is_deadline_over = gf_site_load_up_to(loader, 1);
+        message->known_size = message->floor != GF_STAMP_NEVER ? gf_load_u64(loader) : 0;
+        message->known_hash = message->known_size > 0 ? gf_load_u64(loader) : 0;
     }
 }
 

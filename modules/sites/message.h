@@ -4,6 +4,7 @@
  *   the deadline in ms, its stamp
  *   the floor, or 0; with a floor, the three numbers of struct gf_site_cause
  * + enum gf_site_part, and the floor of that value; 1 if the deadline is over and done with
+ * + with a floor, how many bytes of a string are left out (tail.h); and if any, their hash
  *   to the end, cells:  id, stamp, two sums, + their floats, 1 and the base or 0
  *                       + behind the base of a whole value, the payload of its positions, or
  *                       nothing
@@ -38,13 +39,14 @@ struct gf_site_message {
     uint64_t part_floor; /* the sender's; GF_STAMP_OLD if it has none */
     uint64_t top;        /* the highest of its stamps */
     uint64_t live_top;   /* ... of cells that are there */
+    uint64_t known_size, known_hash;
     bool has_marks;
     struct gf_loader cells; /* those not yet read */
 };
 
 /* gf_site_message_begin - appends all that comes before the cells. Returns the offset of the byte
  * for enum gf_site_part, which is GF_SITE_PART_NONE; 0 in version 1. */
-size_t gf_site_message_begin(struct gf_buf *out, const struct gf_site_hint *hint);
+size_t gf_site_message_begin(struct gf_buf *out, struct gf_site_hint *hint);
 
 /* gf_site_message_add - appends a cell of the key. */
 void gf_site_message_add(struct gf_buf *out, uint64_t version, struct gf_site_key *key,

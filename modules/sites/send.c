@@ -6,9 +6,10 @@
 
 #include <stdlib.h>
 
+#include "core/text.h"
 #include "modules/sites/marks.h"
-#include "modules/sites/message.h"
 #include "modules/sites/order.h"
+#include "modules/sites/tail.h"
 
 #define PART_SIZE (64u << 10)
 #define SCAN_CELLS 4u           /* between two looks at the size */
@@ -26,7 +27,8 @@ struct receipt {
     uint64_t phase; /* of the next part */
     uint64_t cursor;
     uint64_t ends_round;
-    uint64_t has_sequel; /* the next part is of the same phase, and so of the same step */
+    uint64_t has_sequel;  /* the next part is of the same phase, and so of the same step */
+    uint64_t string_size; /* see tail.h */
 };
 
 #define RECEIPT_NUMBERS (sizeof(struct receipt) / sizeof(uint64_t))
@@ -63,6 +65,8 @@ static void part_add(struct part *part, enum gf_site_db db, struct gf_bytes id)
         part->hint.head.version = GF_SITE_VERSION;
     if (part->has_value && is_in_value && gf_site_cell_is_live(&cell))
         return;
+    if (kind == GF_SITE_STRING)
+        cell.base = gf_text_skip(cell.base, gf_site_tail_known(&part->hint).size);
     if (!cell.is_void || db == GF_SITE_DATA)
         gf_site_message_add(part->message, part->version, key, &cell);
     if (cell.has_record)
@@ -193,6 +197,7 @@ static bool message_read(struct gf_site_key *key, const struct receipt *previous
         return false;
     sent.top = head->top;
     sent.step = head->step;
+    sent.string_size = head->phase == GF_SITE_SEND_FLOOR ? gf_site_tail_string_size(key) : 0;
     sent.floor = head->floor;
     sent.from = previous ? previous->cursor : head->cursor;
     sent.round_ms = previous ? previous->round_ms : head->round_ms ?: key->now_ms;
@@ -274,6 +279,8 @@ static void head_confirm(struct gf_site_head *head, const struct receipt *sent)
         head->since_ms = gf_stamp_max(head->since_ms, sent->round_ms);
         head->since_sequence = sent->round_sequence;
     }
+    if (head->tail_start != 0)
+        head->tail_start = is_next ? 0 : gf_stamp_max(head->tail_start, sent->string_size);
     if (!is_next)
         return;
     if (sent->ends_round && sent->top == head->top)

@@ -37,18 +37,19 @@ struct gf_site_write {
 
     /* What gf_site_before_write saw: */
     bool is_prepared;
-    bool restates;        /* it counts even if it changes nothing here */
-    bool sets_deadline;   /* even if it stays the same */
-    uint8_t effect;       /* enum gf_site_effect */
-    uint8_t kind;         /* enum gf_site_kind */
-    uint64_t deadline_ms; /* 0 = none */
-    uint64_t members;     /* of a set or sorted set */
-    bool has_number;      /* the counter exists ... */
-    int64_t number;       /* ... with this value */
-    double real;          /* ... or this one */
-    uint8_t marks;        /* enum gf_site_kind of those that it writes; or GF_SITE_NONE */
-    uint64_t length;      /* elements of a list, or layers of a filter */
-    struct gf_buf cells;  /* owned: the cells that may change */
+    bool restates;          /* it counts even if it changes nothing here */
+    bool sets_deadline;     /* even if it stays the same */
+    uint8_t effect;         /* enum gf_site_effect */
+    uint8_t kind;           /* enum gf_site_kind */
+    uint64_t deadline_ms;   /* 0 = none */
+    uint64_t members;       /* of a set or sorted set */
+    bool has_number;        /* the counter exists ... */
+    int64_t number;         /* ... with this value */
+    double real;            /* ... or this one */
+    uint8_t marks;          /* enum gf_site_kind of those that it writes; or GF_SITE_NONE */
+    uint64_t length;        /* elements of a list, or layers of a filter */
+    uint64_t appended_size; /* of a long string that it appends to; or 0 */
+    struct gf_buf cells;    /* owned: the cells that may change */
 };
 
 /* Which writes are refused, because both sites could grant them at once. */
@@ -152,6 +153,10 @@ struct gf_site_since {
  * hint       an object of GF_SITE_UNCONFIRMED, not a stub
  */
 struct gf_site_since gf_site_unconfirmed_since(const struct gf_object *hint);
+
+/* gf_site_unconfirmed_has_marks - for the same object. If both sites drop such a hint of one key,
+ * one loses its changes. */
+bool gf_site_unconfirmed_has_marks(const struct gf_object *hint);
 
 /* gf_site_read - appends the next message and its receipt. Runs nothing, so it gives the same part
  * until that is confirmed. A receipt has about 40 bytes, and the names of the stamped cells.

@@ -8,6 +8,7 @@
 #include "modules/sites/effect.h"
 #include "modules/sites/marks_write.h"
 #include "modules/sites/order.h"
+#include "modules/sites/tail.h"
 
 static struct gf_bytes counter_id(const struct gf_site_write *write)
 {
@@ -89,12 +90,14 @@ void gf_site_before_write(struct gf_site_key *key, struct gf_site_write *write)
     write->kind = gf_site_kind_of(object);
     write->deadline_ms = object ? gf_object_expire_ms(object) : 0;
     write->number = 0;
-    write->length = 0;
+    write->length = write->appended_size = 0;
     write->marks = GF_SITE_NONE;
     write->cells.size = 0;
     write->effect = write->row ? gf_site_effect_of(key, write, &write->cells) : GF_SITE_REPLACES;
     write->restates = write_restates(key, write) || write_may_miss(key, write);
     write->sets_deadline = gf_site_sets_deadline(write);
+    if (write->effect == GF_SITE_EDITS)
+        gf_site_tail_prepare(key, write);
     if (write->effect == GF_SITE_INCREMENTS)
         write->has_number = counter_get(key, counter_id(write), &write->number);
     else if (write->effect == GF_SITE_ADDS_REAL)
@@ -261,8 +264,12 @@ void gf_site_after_write(struct gf_site_key *key, const struct gf_site_write *wr
     stamp = gf_site_hint_stamp(&hint, key->now_ms);
     if (write->kind != GF_SITE_NONE)
         hint.head.kind = write->kind;
-    if (begins_anew || !cells_stamp(&hint, write, kind, stamp))
+    if (begins_anew || !cells_stamp(&hint, write, kind, stamp)) {
+        uint64_t tail_start = gf_site_tail_start(&hint.head, write);
+
         value_replace(&hint, kind, stamp);
+        hint.head.tail_start = tail_start;
+    }
     if (hint.unconfirmed.count > GF_SITE_PART_CELLS) /* two words for each cell */
         hint.head.has_burst = true;
     if (kind != GF_SITE_NONE && begins_anew)
@@ -310,6 +317,11 @@ void gf_site_resend(struct gf_site_key *key, uint64_t time_ms)
     gf_site_hint_open(&hint, key);
     if (kind == GF_SITE_NONE || hint.head.since_ms == 0 || hint.head.draft_floor != GF_STAMP_NEVER)
         return;
+    if (time_ms == GF_SITE_RESEND_UNCUT) {
+        hint.head.tail_start = 0;
+        (void)gf_site_hint_close(&hint);
+        return;
+    }
     if (time_ms < key->now_ms || time_ms > key->now_ms + GF_SITE_AHEAD_MS)
         time_ms = key->now_ms;
     stamp = gf_site_hint_stamp(&hint, time_ms);

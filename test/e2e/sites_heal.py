@@ -78,6 +78,20 @@ class DeadSite(SitesCase):
             heal(east, west)
             self.assertEqual(west.ask("MGET", "s:a", "s:b"), [None, b"%d" % turn])
 
+    def test_a_busy_queue_alone_reaches_the_limit(self):
+        east, west = self.pair(*LIMIT, terms=["ALLOW-RACES"])
+        write(east, "RPUSH s:q old; SITE.WAIT 0")
+        with cut(east):
+            write(west, "RPUSH s:q west")
+            west.kill()
+            east.gateway.reset()
+        for first in range(0, 8000, 200):
+            east.ask_all([it for i in range(first, first + 200) for it in (("RPUSH", "s:q", i), ("LPOP", "s:q"))])
+        self.assertGreater(hints(east, "dropped"), 0)
+        west.start()
+        heal(east, west)
+        self.assertEqual(west.ask("LRANGE", "s:q", 0, -1), [b"west", b"7999"])
+
     def check_comes_back_empty(self, east, west):
         link(east, west)
         east.ask_all([("HINCRBY", "s:large", i, 1) for i in range(2000)])
@@ -155,13 +169,13 @@ class BothGoOn(SitesCase):
         sites = east, west = self.pair(*LIMIT)
         write(east, "MSET s:a 1 s:b 1; SITE.WAIT 0")
         with cut(*sites):
-            write(east, "DEL s:a; INCR s:n; SADD s:s east; SET s:east 1")
-            write(west, "DEL s:b; INCR s:n; SADD s:s west; SET s:west 1")
+            write(east, "DEL s:a; INCR s:n; SADD s:s east; RPUSH s:q east; SET s:east 1")
+            write(west, "DEL s:b; INCR s:n; SADD s:s west; RPUSH s:q west; SET s:west 1")
             for site in sites:
                 flood(site, 2000)
         heal(*sites)
         self.assertEqual({key: value for key, (_, value, _) in contents(west).items()},
-                         {b"s:n": b"2", b"s:s": [b"east", b"west"], b"s:east": b"1", b"s:west": b"1"})
+                         {b"s:n": b"2", b"s:s": [b"east", b"west"], b"s:q": [b"east", b"west"], b"s:east": b"1", b"s:west": b"1"})
 
     def overflow(self, site):
         """A filter may take an eighth of maxmemory."""

@@ -3,6 +3,7 @@
 
 #include "core/log.h"
 #include "core/text.h"
+#include "modules/sites/sites.h"
 #include "shards/base/stats/bounds.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/services/courier/pickup.h"
@@ -13,6 +14,7 @@
 
 #define ROUND_KEYS 4096u
 #define TICKET_MS 2000u
+#define OTHER_CORES_NS (GF_SECOND_NS / 4) /* in which they can drop hints without marks */
 /* Sixteenths of the limit: */
 #define BEGIN_PARTS 15u
 #define END_PARTS 8u
@@ -33,6 +35,11 @@ bool gf_site_dropper_has_work(const struct gf_worker *worker)
 static size_t hint_weigh(const struct gf_pickup *pickup, const struct gf_object *hint)
 {
     return gf_hint_memory(pickup->courier->worker, hint);
+}
+
+static size_t plain_hint_weigh(const struct gf_pickup *pickup, const struct gf_object *hint)
+{
+    return gf_site_unconfirmed_has_marks(hint) ? 0 : hint_weigh(pickup, hint);
 }
 
 /* Returns 0 after a failure. */
@@ -86,12 +93,19 @@ void gf_site_dropper_run(struct gf_courier *courier)
     struct gf_pickup pickup = {.courier = courier,
                                .hidden = GF_SITE_INDEX,
                                .keys_max = ROUND_KEYS,
-                               .partition_keys_max = ROUND_KEYS,
-                               .weigh = hint_weigh};
+                               .partition_keys_max = ROUND_KEYS};
 
-    while (gf_courier_goes_on(courier) && is_needed(courier->worker, END_PARTS))
-        gf_courier_end_round(courier,
-                             round_run(&dialog, &pickup) ? GF_COURIER_BEHIND : GF_COURIER_IDLE);
+    for (bool has_dropped = true;
+         has_dropped && gf_courier_goes_on(courier) && is_needed(courier->worker, END_PARTS);) {
+        pickup.weigh = plain_hint_weigh;
+        has_dropped = round_run(&dialog, &pickup);
+        if (!has_dropped && !courier->error[0]) {
+            gf_courier_sleep(courier, OTHER_CORES_NS);
+            pickup.weigh = hint_weigh;
+            has_dropped = is_needed(courier->worker, BEGIN_PARTS) && round_run(&dialog, &pickup);
+        }
+        gf_courier_end_round(courier, GF_COURIER_BEHIND);
+    }
     gf_pickup_deinit(&pickup);
     gf_destinations_destroy(own);
 }

@@ -1,6 +1,6 @@
 /* Drops a core's hints for the other site, when that is away and they have reached their limit. So
  * this site goes on taking writes. It first notes a ticket (GF_FACT_DROPPED_MS), which makes a
- * comparison due. */
+ * comparison due. Hints with marks go last. */
 #pragma once
 
 #include "shards/services/courier/courier.h"

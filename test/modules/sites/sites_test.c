@@ -216,9 +216,8 @@ Test(sites, filters_that_both_sites_have_grown_keep_all_items)
 Test(sites, a_small_change_of_a_large_value_sends_little)
 {
     static const char *const lines[][2] = {
-        {"SETBIT k 8000000 1", "SETBIT k 5 1"},
-        {"SETBIT k 8000000 1", "SETRANGE k 5 x"},
-        {"BF.RESERVE k 0.01 500000", "BF.ADD k x"},
+        {"SETBIT k 8000000 1", "SETBIT k 5 1"}, {"SETBIT k 8000000 1", "SETRANGE k 5 x"},
+        {"SETBIT k 8000000 1", "APPEND k x"},   {"BF.RESERVE k 0.01 500000", "BF.ADD k x"},
         {"PFMERGE k dense", "PFADD k x"},
     };
 
@@ -232,6 +231,23 @@ Test(sites, a_small_change_of_a_large_value_sends_little)
         cr_expect_lt(a.message_max, 300, "%s", lines[i][1]);
         both_answer("EXISTS k", ":1\r\n");
     }
+}
+
+/* A log that is written all the time never has all of it confirmed. */
+Test(sites, appends_that_overtake_their_confirmations_stay_small)
+{
+    given("SETRANGE k 100000 x");
+    run(&a, "APPEND k first");
+    for (uint32_t i = 0; i < 100; i++) {
+        message.size = receipt.size = b.events.size = 0;
+        cr_assert(gf_site_read(site_key(&a, KEY), &message, &receipt));
+        cr_assert_lt(message.size, 100);
+        run(&a, "APPEND k 0123456789");
+        cr_assert_not(gf_site_merge(site_key(&b, KEY), gf_site_bytes(&message)).wants_value);
+        cr_assert(gf_bytes_is(gf_site_bytes(&b.events), "append "));
+        cr_assert(gf_site_confirm(site_key(&a, KEY), gf_site_bytes(&receipt)));
+    }
+    both_answer("STRLEN k", ":101006\r\n");
 }
 
 Test(sites, a_long_trim_arrives_at_once_and_keeps_the_other_sites_member)

@@ -142,6 +142,18 @@ static void write_lists(struct sites_run *run, uint8_t site)
     (void)play(run, site, PICK(run, lines));
 }
 
+/* Strings that are long enough for APPEND to send only a tail. */
+static void write_tails(struct sites_run *run, uint8_t site)
+{
+    static const char *const lines[] = {
+        "APPEND k !",       "APPEND k !",       "APPEND k !",       "APPEND k !",
+        "APPEND k !",       "SETRANGE k 300 !", "SETBIT k @ 1",     "DEL k",
+        "COPY k l REPLACE", "RENAME l k",       "SETRANGE k 300 !", "EXPIRE k 1#",
+    };
+
+    (void)play(run, run->episode->is_exact ? 0 : site, PICK(run, lines));
+}
+
 /* Site 0 replaces a sorted set by ones of LARGE_COUNT members with one score. Site 1 adds members
  * with scores below 0. */
 static void write_whole(struct sites_run *run, uint8_t site)
@@ -322,6 +334,8 @@ const struct sites_episode sites_episodes[] = {
     {.name = "large", .write = write_large, .has_first_copy = true, .is_updated = true},
     {.name = "lists", .write = write_lists, .is_updated = true},
     {.name = "any", .write = write_any, .is_updated = true},
+    {.name = "one-tail", .write = write_tails, .is_exact = true, .has_one_clock = true},
+    {.name = "tails", .write = write_tails, .upsets = SITES_FIRST_DROPS | SITES_SECOND_EVICTS},
     {.name = "survivor",
      .write = write_one_site,
      .is_exact = true,
