@@ -312,12 +312,13 @@ class Hints(SitesCase):
         settle(east, west)
         self.assertEqual(west.ask_all([("GET", "s:n"), ("DBSIZE",)]), [b"3002", 6001])
 
-    def test_a_full_site_lets_changes_wait(self):
-        east, west = self.pair("--hints-max-size", "64mb")
-        east.ask_all([("SET", f"s:{i}", bytes(1000)) for i in range(200)])
+    def test_a_full_site_that_is_no_cache_evicts_no_covered_key_and_lets_changes_wait(self):
+        east, west = self.pair("--maxmemory-policy", "volatile-lru", "--hints-max-size", "64mb")
+        east.ask_all([("SET", f"{prefix}{i}", bytes(1000), "EX", 100000) for i in range(200) for prefix in ("s:", "other:")])
         deliver(east)
         east.ask("CONFIG", "SET", "maxmemory", 1)
-        self.assertTrue(eventually(lambda: east.call("SET", "a", 1).is_error(), 60))
+        self.assertTrue(eventually(lambda: east.call("SET", "a", 1).is_error() and east.ask("DBSIZE") <= 200, 60))
+        self.assertEqual(len(contents(east)), 200)
         west.ask("SET", "s:new", 1)
         self.assertEqual(west.ask("SITE.WAIT", 300), 0)
         write(east, "DEL s:0; SITE.WAIT 0; CONFIG SET maxmemory 0")

@@ -342,9 +342,10 @@ uint32_t gf_destinations_covering(const struct gf_destinations *destinations, st
     return set != 0 && gf_destinations_find_feed(destinations, key) ? 0 : set;
 }
 
-bool gf_destinations_keep(const struct gf_destinations *destinations, struct gf_bytes key)
+bool gf_destinations_keep(const struct gf_destinations *destinations, struct gf_bytes key,
+                          bool is_cache)
 {
     return gf_destinations_find_feed(destinations, key) ||
-           (destinations->all[GF_SITE_INDEX].version == 1 &&
+           ((!is_cache || destinations->all[GF_SITE_INDEX].version == 1) &&
             gf_destination_has_prefix_of(&destinations->all[GF_SITE_INDEX], key));
 }

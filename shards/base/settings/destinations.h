@@ -110,9 +110,10 @@ bool gf_destination_has_prefix_of(const struct gf_destination *destination, stru
 const struct gf_destination *gf_destinations_find_feed(const struct gf_destinations *destinations,
                                                        struct gf_bytes stream);
 
-/* gf_destinations_keep - this key of database 0 is never evicted: it is a stream, or has a link of
- * version 1. */
-bool gf_destinations_keep(const struct gf_destinations *destinations, struct gf_bytes key);
+/* gf_destinations_keep - this key of database 0 is not evicted: it is a stream, or is linked. A
+ * cache evicts the keys of a link of version 2. */
+bool gf_destinations_keep(const struct gf_destinations *destinations, struct gf_bytes key,
+                          bool is_cache);
 
 /* gf_destinations_covering - a set. It is empty for the stream of any feed. */
 uint32_t gf_destinations_covering(const struct gf_destinations *destinations, struct gf_bytes key);

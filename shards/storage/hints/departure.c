@@ -11,6 +11,7 @@
 #include "shards/storage/hints/linked_key.h"
 #include "shards/storage/hints/survey.h"
 #include "shards/storage/log/upkeep.h"
+#include "shards/storage/memory/eviction.h"
 #include "shards/worker.h"
 
 #define OVERDUE_SIZE_MAX (16u << 10) /* the search finds the others again */
@@ -122,7 +123,7 @@ bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_obje
 
     if (class == GF_EVENT_HASH && !gf_keyspace_context_of(keyspace)->purged)
         return covering & GF_ALL_FEEDS; /* a replay, or a copy in a spread cluster */
-    if (covering == 0 && !(evicts && gf_destinations_keep(worker->destinations, key)))
+    if (covering == 0 && !(evicts && gf_eviction_keeps(worker, key)))
         return false;
     partition = partition_of(worker, key);
     if (is_followed(worker, partition))
@@ -133,9 +134,8 @@ bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_obje
     if (covering == 0 || !is_free(worker, key))
         return true;
     if (evicts)
-        return gf_destinations_keep(worker->destinations, key) ||
-               evictions_wait(worker, covering) || is_absent(worker, keyspace, key) ||
-               awaits_site(worker, key);
+        return gf_eviction_keeps(worker, key) || evictions_wait(worker, covering) ||
+               is_absent(worker, keyspace, key) || awaits_site(worker, key);
     if (yields_to_clients(worker, covering))
         return true;
     if (!gf_object_is_stub(object) || gf_object_is_long_stub(object) || disk_is_full(worker) ||

@@ -8,6 +8,7 @@
 #include "modules/keyspace/stub.h"
 #include "modules/keyspace/uses.h"
 #include "shards/base/stats/bounds.h"
+#include "shards/base/settings/destinations.h"
 #include "shards/server.h"
 #include "shards/storage/memory/activity.h"
 #include "shards/storage/memory/background.h"
@@ -24,14 +25,25 @@
 #define REST_NS_MAX 20000000u
 #define STEP_SLACK 4096 /* bytes more than needed, so that not every write evicts */
 
-bool gf_eviction_takes_all(const struct gf_worker *worker)
+static bool policy_is_allkeys(const struct gf_worker *worker)
 {
     enum gf_eviction_policy policy = worker->maxmemory.evictor.policy;
 
-    if (worker->maxmemory.spared.has_any)
-        return false;
     return policy == GF_ALLKEYS_LRU || policy == GF_ALLKEYS_LFU || policy == GF_ALLKEYS_RANDOM ||
            policy == GF_ALLKEYS_LRM || policy == GF_ALLKEYS_HITS;
+}
+
+bool gf_eviction_takes_all(const struct gf_worker *worker)
+{
+    return !worker->maxmemory.spared.has_any && policy_is_allkeys(worker);
+}
+
+/* After one eviction, a site takes every new key for an evicted one. That is right only in a cache:
+ * beside a volatile policy, it would cost the other keys their concurrent additions. */
+bool gf_eviction_keeps(const struct gf_worker *worker, struct gf_bytes key)
+{
+    return worker->destinations &&
+           gf_destinations_keep(worker->destinations, key, policy_is_allkeys(worker));
 }
 
 bool gf_eviction_spares(const struct gf_worker *worker, uint32_t db)

@@ -9,6 +9,8 @@
 
 struct gf_keyspace;
 struct gf_partition;
+#include "core/bytes.h"
+
 struct gf_worker;
 
 /* gf_eviction_include - keys that are on their way into a partition of this core may go, too.
@@ -20,6 +22,9 @@ void gf_eviction_include(struct gf_worker *worker, uint16_t partition,
 
 /* gf_eviction_takes_all - the policy is one of allkeys-*, and no database is spared. */
 bool gf_eviction_takes_all(const struct gf_worker *worker);
+
+/* gf_eviction_keeps - this key of database 0 stays, for the sake of a feed or a link. */
+bool gf_eviction_keeps(const struct gf_worker *worker, struct gf_bytes key);
 
 /* gf_eviction_spares - maxmemory-spared-databases names it, or it is hidden. */
 bool gf_eviction_spares(const struct gf_worker *worker, uint32_t db);

@@ -38,8 +38,7 @@ bool gf_ledger_may_evict(const struct gf_worker *worker, uint32_t db,
 
     return policy != GF_NOEVICTION && !gf_eviction_spares(worker, db) &&
            gf_eviction_allows(policy, object) &&
-           !(db == 0 && worker->destinations &&
-             gf_destinations_keep(worker->destinations, gf_object_key(object)));
+           !(db == 0 && gf_eviction_keeps(worker, gf_object_key(object)));
 }
 
 /* The followed or else the served form; NULL if it may not be touched now. */
