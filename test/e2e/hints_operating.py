@@ -250,7 +250,8 @@ class Backups(Case):
             for node in restored, target:
                 self.assertEqual([name for name in info(node, "hints") if "_to_" in name], ["hints_to_feed0"])
                 self.assertEqual(self.send(node, "FEED.DROP changes", "INCR k:count"), 6)
-            self.wait(lambda: not self.traces(restored))
+            # What stays is the link's trace, by which the other site tells this server from an empty one.
+            self.wait(lambda: {it.strip("[]").split()[-1] for it in self.traces(restored)} == {"65549"})
         self.assertEqual(select.select([in_wests_place], [], [], 0)[0], [])
         in_wests_place.close()
         for node in east, west:
