@@ -157,11 +157,11 @@ class Feeds(Case):
 class Links(Case):
     def test_keys_that_a_link_keeps_are_no_reason_to_wait(self):
         far = self.enterContext(start_server())
-        self.start("--maxmemory-policy", "allkeys-lru")
+        self.start("--maxmemory-policy", "volatile-lru")
         for here, there in (self.server, far), (far, self.server):
             with here.client(60) as client:
                 self.assertEqual(client.call("SITE.LINK", "127.0.0.1", there.port, "PREFIX", "s:"), resp.OK)
-        self.assertRegex(self.fill_until_refused(lambda n: ("SET", f"s:{n}", os.urandom(20000))), b"^OOM")
+        self.assertRegex(self.fill_until_refused(lambda n: ("SET", f"s:{n}", os.urandom(20000), "EX", 3600)), b"^OOM")
         self.assertEqual(info(self.client, "persistence")["refuses_writes"], "memory")
         self.until(lambda: self.figure("maxmemory_full_perc") > 80 and self.figure("mem_kept") > LIMIT / 4)
         self.assertEqual(self.figure("mem_evictable"), 0)
