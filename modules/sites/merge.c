@@ -195,6 +195,19 @@ static bool old_yields(const struct gf_site_merge *merge, const struct meeting *
            !gf_site_bases_agree(&it->old, it->theirs);
 }
 
+/* The head must know what the record is of, or a new value would count as one of another type. */
+static void cell_revive(struct gf_site_merge *merge, const struct gf_site_cell *cell)
+{
+    enum gf_site_kind kind = gf_site_id_kind(cell->id);
+
+    gf_site_hint_store(&merge->hint, cell, true);
+    if (gf_site_merge_value(merge) || kind == GF_SITE_BIT)
+        return;
+    merge->hint.head.kind = kind == GF_SITE_ELEMENT ? GF_SITE_WHOLE : kind;
+    if (kind == GF_SITE_ELEMENT)
+        merge->hint.head.marks = kind;
+}
+
 /* `theirs` brings nothing new. For the same sums of floats, the first site's text holds. */
 static void cell_keep(struct gf_site_merge *merge, struct meeting *it, uint64_t written)
 {
@@ -208,7 +221,7 @@ static void cell_keep(struct gf_site_merge *merge, struct meeting *it, uint64_t 
     if (it->is_survivor)
         return;
     if (it->old.is_dropped)
-        gf_site_hint_store(&merge->hint, &it->old, true);
+        cell_revive(merge, &it->old);
     merge->result.lost_count +=
         is_concurrent && written > gf_site_cell_own(&it->old, merge->key->site ^ 1);
     if (!theirs->value.data || !gf_site_cell_has_sums_of(&it->cell, theirs) ||

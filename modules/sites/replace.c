@@ -53,13 +53,28 @@ static void records_sift(struct gf_site_merge *merge, enum gf_site_db db, uint64
     }
 }
 
+/* Dropped cells survive like any others. The value tells which are there, and the message which
+ * removals matter. */
+static void dropped_store(struct gf_site_merge *merge)
+{
+    struct gf_loader cells = merge->message.cells;
+    struct gf_site_cell theirs, own;
+
+    while (gf_site_message_next(&cells, merge->message.version, &theirs)) {
+        gf_site_hint_load(&merge->hint, gf_site_merge_value(merge), theirs.id, &own);
+        if (own.is_dropped && !own.has_base)
+            gf_site_hint_store(&merge->hint, &own, true);
+    }
+    gf_site_dropped_store_cells(&merge->hint);
+}
+
 static void value_erase(struct gf_site_merge *merge, uint64_t floor, bool only_marks)
 {
     struct gf_site_hint *hint = &merge->hint;
 
     gf_site_hint_flush(hint);
     if (hint->dropped_cells > floor && !only_marks)
-        gf_site_dropped_store_cells(hint);
+        dropped_store(merge);
     if (hint->head.top >= floor) {
         records_sift(merge, GF_SITE_UNCONFIRMED, floor, only_marks);
         records_sift(merge, GF_SITE_STAMPS, floor, only_marks);
