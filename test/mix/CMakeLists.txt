@@ -33,3 +33,9 @@ foreach(layout IN LISTS layouts)
                       ${layout} --seeds 102 --seconds 2 answer_s=60)
   set_tests_properties(full_${layout} full_${layout}_any PROPERTIES RESOURCE_LOCK mix)
 endforeach()
+
+# Here, storms of writes begin when readers have taken the node beyond its limit.
+gf_add_test(full_after_reads BUILDS release LIMIT 600 LABELS e2e
+            COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/full.py --server $<TARGET_FILE:gofish>
+                    single --seeds 510 --seconds 15 answer_s=60)
+set_tests_properties(full_after_reads PROPERTIES RESOURCE_LOCK mix)

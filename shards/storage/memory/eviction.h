@@ -7,10 +7,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct gf_keyspace;
-struct gf_partition;
 #include "core/bytes.h"
 
+struct gf_keyspace;
+struct gf_partition;
 struct gf_worker;
 
 /* gf_eviction_include - keys that are on their way into a partition of this core may go, too.

@@ -248,6 +248,7 @@ int64_t gf_ledger_excused_size(struct gf_worker *worker, int64_t room, bool is_p
     int64_t paid = (int64_t)(gf_less(written, ledger->seen_written_size) * copies_count(worker));
     int64_t passing = -room - gf_server_memory_of(server, GF_MEMORY_DATA) - gf_usage_holes(server) -
                       NODE_SUM(worker, file_live_size);
+    int64_t left_size = ledger->used_size - paid;
     int64_t queued = debt_pay(&ledger->queued, queued_size(worker), &paid, is_paid);
     int64_t requests = gf_passing_requests_size(worker);
     int64_t size_max = gf_at_least(excused_size_max(worker) - requests, 0);
@@ -256,16 +257,16 @@ int64_t gf_ledger_excused_size(struct gf_worker *worker, int64_t room, bool is_p
     if (written != ledger->seen_written_size || requests > 0)
         ledger->written_ns = worker->core->now_ns;
     ledger->seen_written_size = written;
-    /* The rest of the excuse is for readers. Beside writes, it would add to what those
-     * overshoot. */
+    /* The rest of the excuse is for readers. Beside writes, it would add to what those overshoot,
+     * so only what is in use stays, and each written byte takes one off that. */
     if (!gf_ledger_is_quiet(worker))
-        size_max =
-            gf_at_most(size_max, gf_at_least(ledger->excused_size, limit / WRITES_EXCUSED_PART));
+        size_max = gf_at_most(size_max, gf_at_least(left_size, limit / WRITES_EXCUSED_PART));
     else if (!is_paid)
         drift = limit / QUIET_PART;
     passing = debt_pay(&ledger->passing, passing, &paid, is_paid);
     ledger->excused_size =
         gf_at_most(passing + gf_at_most(queued, limit / QUEUED_PART) + drift, size_max);
+    ledger->used_size = gf_at_most(ledger->excused_size, -room);
     return ledger->excused_size + gf_passing_size(worker);
 }
 

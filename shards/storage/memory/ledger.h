@@ -36,6 +36,7 @@ struct gf_ledger {
     uint64_t seen_written_size;      /* of the node, at the last gf_ledger_excused_size */
     struct gf_debt passing, queued;  /* the same */
     int64_t excused_size;            /* the same, without the budget of passing.h */
+    int64_t used_size;               /* of that: by which the node was over its limit */
     uint64_t written_ns;             /* of the last write or long request that it saw */
 };
 

@@ -276,6 +276,8 @@ static void share_room(struct gf_worker *worker, int64_t room)
     room += worker->maxmemory.excess;
     if (room > reserve)
         room -= reserve;
+    if (room > 0)
+        room /= stored_copies(worker); /* the ceiling sees only the data */
     room = gf_at_most(room, gf_usage_limit(worker) / CEILING_PART_MAX);
     if (gf_reserve_is_capped())
         room = gf_at_most(room, GF_HEADROOM_STEP);
