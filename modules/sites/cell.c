@@ -80,19 +80,42 @@ static struct gf_bytes integer_add(struct gf_bytes value, int64_t amount, char *
     return gf_bytes_of_i64(text, (int64_t)((uint64_t)number + (uint64_t)amount));
 }
 
-static double real_total(const struct gf_site_cell *cell)
+/* Knuth's two-sum: `low` is what the rounding of `high` has lost. */
+static struct gf_site_real exact_sum(double a, double b)
 {
-    return cell->sums[0].real + cell->sums[1].real + (double)gf_site_cell_total(cell);
+    double high = a + b, taken = high - a;
+
+    return (struct gf_site_real){high, isfinite(high) ? (a - (high - taken)) + (b - taken) : 0};
+}
+
+struct gf_site_real gf_site_real_add(struct gf_site_real a, struct gf_site_real b)
+{
+    struct gf_site_real sum = exact_sum(a.high, b.high);
+
+    return exact_sum(sum.high, sum.low + (a.low + b.low));
+}
+
+struct gf_site_real gf_site_real_subtract(struct gf_site_real a, struct gf_site_real b)
+{
+    return gf_site_real_add(a, (struct gf_site_real){-b.high, -b.low});
+}
+
+struct gf_site_real gf_site_cell_real_total(const struct gf_site_cell *cell)
+{
+    return gf_site_real_add(gf_site_real_add(cell->sums[0].real, cell->sums[1].real),
+                            (struct gf_site_real){.high = (double)gf_site_cell_total(cell)});
 }
 
 /* INCRBYFLOAT computes with more digits than a double has, so its users never see the last two. */
-static struct gf_bytes real_add(struct gf_bytes value, double amount, bool rounds, char *text)
+static struct gf_bytes real_add(struct gf_bytes value, struct gf_site_real amount, bool rounds,
+                                char *text)
 {
     double number;
 
     if (!gf_bytes_parse_double(value, &number) || isinf(number))
         return value;
-    number = fmax(fmin(number + amount, DBL_MAX), -DBL_MAX);
+    number = gf_site_real_add((struct gf_site_real){.high = number}, amount).high;
+    number = fmax(fmin(number, DBL_MAX), -DBL_MAX);
     if (rounds && fabs(number) >= PLAIN_MIN && fabs(number) < PLAIN_MAX)
         return (struct gf_bytes){text, (size_t)snprintf(text, GF_DOUBLE_TEXT_MAX, "%.15g", number)};
     return (struct gf_bytes){text, gf_double_format(text, number)};
@@ -101,8 +124,11 @@ static struct gf_bytes real_add(struct gf_bytes value, double amount, bool round
 void gf_site_cell_take_value(struct gf_site_cell *cell, struct gf_bytes value)
 {
     if (gf_site_cell_is_real(cell)) {
+        struct gf_site_real total = gf_site_cell_real_total(cell);
+
         cell->value = value;
-        cell->base = real_add(value, -real_total(cell), false, cell->base_text);
+        cell->base =
+            real_add(value, (struct gf_site_real){-total.high, -total.low}, false, cell->base_text);
     } else {
         cell->base = integer_add(value, -gf_site_cell_total(cell), cell->base_text);
     }
@@ -119,8 +145,8 @@ struct gf_bytes gf_site_cell_value(const struct gf_site_cell *cell, char *text)
         return integer_add(base_of(cell), gf_site_cell_total(cell), text);
     if (cell->value.data)
         return cell->value;
-    return real_add(base_of(cell), real_total(cell), gf_site_id_kind(cell->id) != GF_SITE_ZSET,
-                    text);
+    return real_add(base_of(cell), gf_site_cell_real_total(cell),
+                    gf_site_id_kind(cell->id) != GF_SITE_ZSET, text);
 }
 
 bool gf_site_cell_overflows(const struct gf_site_cell *cell)
@@ -141,8 +167,8 @@ bool gf_site_bases_agree(const struct gf_site_cell *a, const struct gf_site_cell
     return (gf_site_cell_is_real(a) || gf_site_cell_is_real(b)) &&
            gf_bytes_parse_double(base_of(a), &first) &&
            gf_bytes_parse_double(base_of(b), &second) && isfinite(first) &&
-           fabs(first - second) <=
-               ROUNDING * (fabs(first) + fabs(real_total(a)) + fabs(real_total(b)));
+           fabs(first - second) <= ROUNDING * (fabs(first) + fabs(gf_site_cell_real_total(a).high) +
+                                               fabs(gf_site_cell_real_total(b).high));
 }
 
 /* ---- bytes ---- */
@@ -156,6 +182,16 @@ void gf_site_put_u64(struct gf_buf *out, uint64_t value)
         bytes[size++] = (char)(value | 0x80);
     bytes[size++] = (char)value;
     gf_buf_add(out, (struct gf_bytes){.data = bytes, .size = size});
+}
+
+void gf_site_put_numbers(struct gf_buf *out, const void *numbers, size_t size)
+{
+    for (size_t at = 0; at < size; at += sizeof(uint64_t)) {
+        uint64_t number;
+
+        memcpy(&number, (const char *)numbers + at, sizeof(number));
+        gf_site_put_u64(out, number);
+    }
 }
 
 void gf_site_put_bytes(struct gf_buf *out, struct gf_bytes bytes)
@@ -186,15 +222,37 @@ void gf_site_put_stamps(struct gf_buf *out, const struct gf_site_cell *cell)
     }
 }
 
+/* Round numbers get short. */
+static void double_put(struct gf_buf *out, double number)
+{
+    uint64_t bits;
+
+    memcpy(&bits, &number, sizeof(bits));
+    gf_site_put_u64(out, __builtin_bswap64(bits));
+}
+
+/* A bit for each site that has a float, a bit for each of those with a low part, and the parts. */
 void gf_site_put_reals(struct gf_buf *out, const struct gf_site_cell *cell)
 {
-    gf_site_put_u64(out, cell->sums[0].has_real + 2u * cell->sums[1].has_real);
-    for (size_t i = 0; i < GF_COUNT(cell->sums); i++) {
-        uint64_t bits;
+    uint64_t parts = 0;
 
-        memcpy(&bits, &cell->sums[i].real, sizeof(bits));
-        if (cell->sums[i].has_real)
-            gf_site_put_u64(out, __builtin_bswap64(bits)); /* round numbers get short */
+    for (uint8_t site = 0; site < 2; site++)
+        parts |= (cell->sums[site].has_real + 4u * (cell->sums[site].real.low != 0)) << site;
+    gf_site_put_u64(out, parts);
+    for (uint8_t site = 0; site < 2; site++) {
+        if (parts >> site & 1)
+            double_put(out, cell->sums[site].real.high);
+        if (parts >> site & 4)
+            double_put(out, cell->sums[site].real.low);
+    }
+}
+
+void gf_site_load_numbers(struct gf_loader *loader, void *ret_numbers, size_t size)
+{
+    for (size_t at = 0; at < size; at += sizeof(uint64_t)) {
+        uint64_t number = gf_load_u64(loader);
+
+        memcpy((char *)ret_numbers + at, &number, sizeof(number));
     }
 }
 
@@ -227,17 +285,27 @@ void gf_site_load_stamps(struct gf_loader *loader, struct gf_site_cell *cell)
     }
 }
 
+static double double_load(struct gf_loader *loader)
+{
+    uint64_t bits = __builtin_bswap64(gf_load_u64(loader));
+    double number;
+
+    memcpy(&number, &bits, sizeof(number));
+    return number;
+}
+
 void gf_site_load_reals(struct gf_loader *loader, struct gf_site_cell *cell)
 {
-    uint64_t sites = gf_site_load_up_to(loader, 3);
+    uint64_t parts = gf_site_load_up_to(loader, 15);
 
     for (uint8_t site = 0; site < 2; site++) {
         struct gf_site_sum *sum = &cell->sums[site];
-        uint64_t bits = sites >> site & 1 ? __builtin_bswap64(gf_load_u64(loader)) : 0;
 
-        sum->has_real = sites >> site & 1;
-        memcpy(&sum->real, &bits, sizeof(bits));
-        if (sum->has_real && (sum->stamp == GF_STAMP_NEVER || !isfinite(sum->real))) {
+        sum->has_real = parts >> site & 1;
+        sum->real.high = sum->has_real ? double_load(loader) : 0;
+        sum->real.low = parts >> site & 4 ? double_load(loader) : 0;
+        if ((sum->has_real && sum->stamp == GF_STAMP_NEVER) || !isfinite(sum->real.high) ||
+            !(fabs(sum->real.low) <= fabs(sum->real.high) * DBL_EPSILON)) {
             *sum = (struct gf_site_sum){0};
             gf_loader_fail(loader);
         }

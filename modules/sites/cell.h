@@ -33,13 +33,18 @@ enum gf_site_kind {
     GF_SITE_LAYER,   /* the number of items in one layer of such a filter */
 };
 
+/* A float with twice the digits of a double: sums can be far larger than their counter. */
+struct gf_site_real {
+    double high, low;
+};
+
 /* The increments of one site. All zero: there are none. */
 struct gf_site_sum {
     uint64_t stamp; /* of the last increment */
     uint64_t born;  /* stamp of the first */
     int64_t total;
-    double real;   /* the total of those that were floats ... */
-    bool has_real; /* ... if there were any */
+    struct gf_site_real real; /* the total of those that were floats ... */
+    bool has_real;            /* ... if there were any */
 };
 
 struct gf_site_cell {
@@ -128,6 +133,12 @@ static inline bool gf_site_cell_is_real(const struct gf_site_cell *cell)
     return cell->sums[0].has_real || cell->sums[1].has_real;
 }
 
+struct gf_site_real gf_site_real_add(struct gf_site_real a, struct gf_site_real b);
+struct gf_site_real gf_site_real_subtract(struct gf_site_real a, struct gf_site_real b);
+
+/* gf_site_cell_real_total - of all its sums, with those of integers. */
+struct gf_site_real gf_site_cell_real_total(const struct gf_site_cell *cell);
+
 /* gf_site_cell_newest - the highest of its stamps. */
 uint64_t gf_site_cell_newest(const struct gf_site_cell *cell);
 
@@ -160,6 +171,8 @@ bool gf_site_bases_agree(const struct gf_site_cell *a, const struct gf_site_cell
 /* ---- bytes, in the form that gf_loader reads ---- */
 
 void gf_site_put_u64(struct gf_buf *out, uint64_t value);
+/* gf_site_put_numbers - a struct that has only uint64_t. */
+void gf_site_put_numbers(struct gf_buf *out, const void *numbers, size_t size);
 void gf_site_put_bytes(struct gf_buf *out, struct gf_bytes bytes);
 void gf_site_put_id(struct gf_buf *out, enum gf_site_kind kind, struct gf_bytes name);
 /* gf_site_put_stamps - the stamp and the sums. gf_site_put_reals - the floats of those sums. */
@@ -167,6 +180,7 @@ void gf_site_put_stamps(struct gf_buf *out, const struct gf_site_cell *cell);
 void gf_site_put_reals(struct gf_buf *out, const struct gf_site_cell *cell);
 
 /* These fail the loader on what cannot be. */
+void gf_site_load_numbers(struct gf_loader *loader, void *ret_numbers, size_t size);
 struct gf_bytes gf_site_load_id(struct gf_loader *loader);
 void gf_site_load_stamps(struct gf_loader *loader, struct gf_site_cell *cell);
 void gf_site_load_reals(struct gf_loader *loader, struct gf_site_cell *cell);

@@ -4,8 +4,6 @@
 #include "modules/lists/lists.h"
 #include "modules/sites/marks.h"
 
-#define FILTER_SIZE_MAX (64u << 20) /* one write can take a filter far past its limit */
-
 /* ---- lists ---- */
 
 static void element_remove(struct gf_exec *x, struct gf_list_value *list, uint64_t index)
@@ -59,7 +57,7 @@ static struct gf_bloom *filter_create(struct gf_site_layer layer, struct gf_budg
     };
 
     if (!(options.error_rate > 0 && options.error_rate < 1) ||
-        gf_bloom_first_shape(&options).size > FILTER_SIZE_MAX)
+        gf_bloom_first_shape(&options).size > GF_SITE_FILTER_SIZE_MAX)
         return NULL;
     return gf_bloom_create(&options, budget);
 }
@@ -71,8 +69,9 @@ static bool filter_grow(struct gf_bloom *bloom, struct gf_site_layer layer,
     uint32_t layers = bloom->head.layers;
 
     while (bloom->head.layers <= layer.number &&
-           bloom->layers[bloom->head.layers - 1].shape.size * layer.expansion <= FILTER_SIZE_MAX &&
-           bloom->size <= FILTER_SIZE_MAX &&
+           bloom->layers[bloom->head.layers - 1].shape.size * layer.expansion <=
+               GF_SITE_FILTER_SIZE_MAX &&
+           bloom->size <= GF_SITE_FILTER_SIZE_MAX &&
            gf_bloom_reserve(bloom, gf_bloom_room(bloom) + 1, budget) &&
            bloom->allocated > bloom->head.layers)
         bloom->head.layers++;

@@ -1,7 +1,7 @@
 /* A comparison of one key. Where the digests differ, each site sends its value as in a first copy,
  * and the stamps decide. A site whose value is to replace the other's says so, and sends alone.
  *
- * A check is a 0 in the place of a message's version, and then the numbers of struct check..
+ * A check is a 0 in the place of a message's version, and then the numbers of struct check.
  */
 #include "modules/sites/sites.h"
 
@@ -10,8 +10,8 @@
 #include "modules/sites/dropped.h"
 #include "modules/strings/strings.h"
 
-#define CELLS_MAX                                                                                  \
-    16384u /* a digest of more would block its core, so such a key counts as different */
+/* A digest of more would block its core, so such a key counts as different. */
+#define CELLS_MAX 16384u
 
 struct check {
     uint64_t role;        /* enum gf_site_role */
@@ -21,8 +21,6 @@ struct check {
     uint64_t is_large;    /* 1: there is no digest */
     uint64_t digest;
 };
-
-#define CHECK_NUMBERS (sizeof(struct check) / sizeof(uint64_t))
 
 /* ---- the digest ---- */
 
@@ -162,7 +160,6 @@ const char *gf_site_adopt(struct gf_site_key *key, enum gf_site_role role)
 void gf_site_check_read(struct gf_site_key *key, enum gf_site_role role, struct gf_buf *out)
 {
     struct check check = {.role = role, .is_large = is_large(key)};
-    uint64_t numbers[CHECK_NUMBERS];
     struct gf_site_hint hint;
 
     gf_site_hint_open(&hint, key);
@@ -170,10 +167,8 @@ void gf_site_check_read(struct gf_site_key *key, enum gf_site_role role, struct 
     check.draft_floor = hint.head.draft_floor;
     check.new_floor = new_floor_of(&hint, role);
     check.digest = check.is_large ? 0 : key_digest(&hint);
-    memcpy(numbers, &check, sizeof(numbers));
     gf_site_put_u64(out, 0);
-    for (size_t i = 0; i < CHECK_NUMBERS; i++)
-        gf_site_put_u64(out, numbers[i]);
+    gf_site_put_numbers(out, &check, sizeof(check));
 }
 
 bool gf_site_is_check(struct gf_bytes message)
@@ -185,12 +180,9 @@ static bool check_parse(const struct gf_site_key *key, struct gf_bytes bytes,
                         struct check *ret_check)
 {
     struct gf_loader loader = gf_site_loader(bytes);
-    uint64_t numbers[CHECK_NUMBERS];
 
     (void)gf_site_load_up_to(&loader, 0);
-    for (size_t i = 0; i < CHECK_NUMBERS; i++)
-        numbers[i] = gf_load_u64(&loader);
-    memcpy(ret_check, numbers, sizeof(numbers));
+    gf_site_load_numbers(&loader, ret_check, sizeof(*ret_check));
     return gf_loader_ok(&loader) &&
            ret_check->role <= (key->epoch_ms != 0 ? GF_SITE_YIELDS_SHARED : GF_SITE_MERGES);
 }

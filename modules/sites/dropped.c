@@ -49,7 +49,7 @@ static void floor_revive(struct gf_site_hint *hint, uint64_t floor)
         hint->head.cause.deleted_stamp = floor;
 }
 
-/* A hint with a draft is never dropped, so the floor has none to remove. */
+/* A head with a draft is never dropped, so the floor has none to remove. */
 static void head_revive(struct gf_site_hint *hint)
 {
     uint64_t floor = stamp_of(hint, ITEM_FLOOR), deadline = stamp_of(hint, ITEM_DEADLINE);
@@ -221,6 +221,38 @@ static void head_drop(struct drop *drop)
     (void)gf_site_hint_close(hint);
 }
 
+/* The other site will go on with its parts, and they must find their draft. So the head stays.
+ * Returns false if it had no record. */
+static bool records_drop_beside_draft(struct drop *drop)
+{
+    struct gf_site_hint *hint = &drop->hint;
+
+    records_drop(drop);
+    if (!drop->has_cells)
+        return false;
+    gf_site_hint_flush(hint);
+    gf_site_run_plain(hint->key, GF_SITE_UNCONFIRMED, "DEL");
+    (void)gf_site_hint_close(hint);
+    return true;
+}
+
+static void all_drop(struct drop *drop)
+{
+    struct gf_site_key *key = drop->hint.key;
+    const struct gf_site_head *head = &drop->hint.head;
+
+    drop->has_floor = floor_is_unconfirmed(&drop->hint);
+    if (drop->has_floor)
+        item_add(drop, item_of(key, ITEM_FLOOR));
+    else
+        records_drop(drop);
+    if (head->sends_deadline && !(drop->has_floor && gf_site_find_key(key, GF_SITE_DATA)))
+        item_add(drop, item_of(key, ITEM_DEADLINE));
+    if (!drop->has_floor && head->cause.expired_ms != 0)
+        item_add(drop, item_of(key, ITEM_EXPIRY));
+    head_drop(drop);
+}
+
 uint64_t gf_site_drop(struct gf_site_key *key, struct gf_buf *items)
 {
     struct drop drop = {.items = items};
@@ -228,23 +260,17 @@ uint64_t gf_site_drop(struct gf_site_key *key, struct gf_buf *items)
 
     GF_ASSERT(key->version > 1);
     gf_site_hint_open(&drop.hint, key);
-    if (head->since_ms == 0 || head->draft_floor != GF_STAMP_NEVER)
+    if (head->since_ms == 0)
         return GF_STAMP_NEVER;
-    drop.has_floor = floor_is_unconfirmed(&drop.hint);
-    if (drop.has_floor)
-        item_add(&drop, item_of(key, ITEM_FLOOR));
-    else
-        records_drop(&drop);
-    if (head->sends_deadline && !(drop.has_floor && gf_site_find_key(key, GF_SITE_DATA)))
-        item_add(&drop, item_of(key, ITEM_DEADLINE));
-    if (!drop.has_floor && head->cause.expired_ms != 0)
-        item_add(&drop, item_of(key, ITEM_EXPIRY));
+    if (head->draft_floor == GF_STAMP_NEVER)
+        all_drop(&drop);
+    else if (!records_drop_beside_draft(&drop))
+        return GF_STAMP_NEVER;
     if (drop.has_cells)
         item_add(&drop, item_of(key, ITEM_CELLS));
     if (drop.has_marks)
         item_add(&drop, item_of(key, ITEM_MARKS));
     for (uint32_t rest = drop.removed_kinds; rest != 0; rest &= rest - 1)
         item_add(&drop, item_of(key, ITEM_KIND + (uint32_t)__builtin_ctz(rest)));
-    head_drop(&drop);
     return gf_stamp_after(gf_stamp_max(head->top, gf_stamp_at(key->now_ms)), key->site);
 }

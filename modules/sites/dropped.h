@@ -1,6 +1,6 @@
 /* Hints that were dropped, because the other site has been away for too long.
  *
- * A dropped hint leaves *items* in a Bloom filter that the server keeps: one for each thing that
+ * A dropped hint leaves *items* in a filter that the server keeps: one for each thing that
  * was unconfirmed. The filter has one stamp, above all that went into it. So a dropped write counts
  * as made at the last drop, and is *revived* with that stamp when its key is next opened.
  *

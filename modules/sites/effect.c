@@ -122,7 +122,8 @@ static void list_spop(struct listing *listing)
     if (gf_site_word_number(listing->write, 2, 1) == 1) {
         gf_set_random(set, &seed, &member);
         gf_site_put_id(listing->ids, GF_SITE_SET, gf_packed_text(&member, text));
-    } else if (gf_set_count(set) <= GF_SITE_POP_MEMBERS_MAX) {
+    } else if (gf_set_count(set) <= GF_SITE_POP_MEMBERS_MAX ||
+               gf_site_word_number(listing->write, 2, 1) >= (int64_t)gf_set_count(set)) {
         (void)gf_site_scan(set, 0, UINT32_MAX, listing->ids);
     }
 }
@@ -305,7 +306,7 @@ bool gf_site_sets_deadline(const struct gf_site_write *write)
         return (has_option(write, 2, "EXAT") || has_option(write, 2, "PXAT") ||
                 has_option(write, 2, "PERSIST")) &&
                !has_option(write, 2, "ENX");
-    /* RESTORE, RENAME and COPY bring a deadline. A module's command may just keep it. */
-    return write->effect == GF_SITE_REPLACES &&
+    /* RESTORE, RENAME and COPY bring a deadline. A module sets one only by changing it. */
+    return write->effect == GF_SITE_REPLACES && !gf_site_write_is_in(write, "module") &&
            (write->deadline_ms == 0 || gf_site_write_is_in(write, "generic"));
 }

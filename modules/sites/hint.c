@@ -1,6 +1,8 @@
 /* Reads and writes the two hashes of a hint. */
 #include "modules/sites/hint.h"
 
+#include <math.h>
+
 #include "core/alloc.h"
 #include "modules/sites/dropped.h"
 #include "modules/sites/order.h"
@@ -18,7 +20,7 @@
 
 _Static_assert(GF_SITE_AHEAD_MS < FORGOTTEN_AGE_MS, "clocks differ by less than that age");
 _Static_assert(2 * GF_SITE_TICKET_MS <= GF_SITE_KEEP_MS, "a stamp outlasts receipt and message");
-_Static_assert(HEAD_NUMBERS == 25, "another head needs another HEAD_VERSION");
+_Static_assert(HEAD_NUMBERS == 26, "a released head only gets more numbers at its end");
 
 /* ---- reading ---- */
 
@@ -130,19 +132,52 @@ uint64_t gf_site_hint_version(const struct gf_site_hint *hint)
     return gf_stamp_max(hint->key->version, hint->head.version);
 }
 
-static void record_parse(const struct gf_site_key *key, const struct gf_dict_entry *entry,
-                         bool is_present, struct gf_site_cell *cell)
+static void record_load(const struct gf_dict_entry *entry, struct gf_site_cell *cell)
 {
     struct gf_loader loader = gf_site_loader(gf_packed_text(&entry->value, cell->text));
-    uint64_t epoch = gf_stamp_at(key->epoch_ms);
 
     gf_site_load_stamps(&loader, cell);
     if (gf_loader_left(&loader) > 0) {
         gf_site_load_reals(&loader, cell);
         cell->echo = gf_load_u64(&loader);
     }
+}
+
+/* A site that yields has gone on counting before it has heard of the epoch. If it had nothing
+ * unconfirmed at the epoch's start, the confirmed record tells by how much: that is a new sum. */
+static void sum_renew(const struct gf_site_hint *hint, struct gf_site_cell *cell)
+{
+    struct gf_site_key *key = hint->key;
+    struct gf_site_sum *sum = &cell->sums[key->site];
+    struct gf_site_cell confirmed = {0};
+    const struct gf_site_sum *old = &confirmed.sums[key->site];
+    uint64_t epoch = gf_stamp_at(key->epoch_ms);
+    struct gf_dict_entry entry;
+
+    if (sum->born >= epoch || sum->stamp < epoch || hint->head.since_ms < key->epoch_ms ||
+        (hint->head.confirmed_epoch != 0 && hint->head.confirmed_epoch != key->epoch_ms + 1) ||
+        !field_find(key, GF_SITE_STAMPS, cell->id, &entry))
+        return;
+    record_load(&entry, &confirmed);
+    if (old->born != sum->born || old->stamp == sum->stamp ||
+        !gf_site_sum_fits(sum->total - old->total) ||
+        !isfinite(gf_site_real_subtract(sum->real, old->real).high))
+        return;
+    sum->born = sum->stamp;
+    sum->total -= old->total;
+    sum->real = gf_site_real_subtract(sum->real, old->real);
+}
+
+static void record_parse(const struct gf_site_hint *hint, const struct gf_dict_entry *entry,
+                         bool is_present, struct gf_site_cell *cell)
+{
+    uint64_t epoch = gf_stamp_at(hint->key->epoch_ms);
+
+    record_load(entry, cell);
     if (epoch == 0)
         return;
+    if (hint->key->yields && cell->is_unconfirmed && gf_site_id_kind(cell->id) != GF_SITE_LAYER)
+        sum_renew(hint, cell);
     if ((gf_site_cell_erase(cell, epoch) || !gf_site_cell_has_sums(cell)) && is_present)
         cell->stamp = gf_stamp_max(cell->stamp, GF_STAMP_OLD);
     cell->is_void = gf_stamp_max(gf_site_cell_newest(cell), cell->echo) < epoch;
@@ -158,7 +193,7 @@ void gf_site_hint_find(struct gf_site_hint *hint, struct gf_bytes id, bool is_pr
     cell->is_unconfirmed = field_find(hint->key, GF_SITE_UNCONFIRMED, id, &entry);
     cell->has_record = cell->is_unconfirmed || field_find(hint->key, GF_SITE_STAMPS, id, &entry);
     if (cell->has_record)
-        record_parse(hint->key, &entry, is_present, cell);
+        record_parse(hint, &entry, is_present, cell);
     if ((!cell->has_record || cell->is_void) && gf_site_dropped_has_cell(hint, id)) {
         cell->stamp = hint->dropped_cells;
         cell->is_dropped = cell->is_unconfirmed = cell->has_record = true;
@@ -238,8 +273,7 @@ static void batch_add_head(struct gf_site_batch *batch, const struct gf_site_hea
     gf_site_put_u64(&batch->words, HEAD_VERSION);
     while (count > FIRST_HEAD_NUMBERS && numbers[count - 1] == 0)
         count--;
-    for (size_t i = 0; i < count; i++)
-        gf_site_put_u64(&batch->words, numbers[i]);
+    gf_site_put_numbers(&batch->words, numbers, count * sizeof(*numbers));
     batch_end_word(batch, offset);
 }
 
@@ -368,7 +402,7 @@ bool gf_site_hint_close(struct gf_site_hint *hint)
         head->since_sequence = hint->key->sequence;
     }
     if (!has_work && head->since_ms != 0) {
-        head->since_ms = head->since_sequence = 0;
+        head->since_ms = head->since_sequence = head->confirmed_epoch = 0;
         gf_site_hint_restart(hint, GF_SITE_SEND_RECORDS);
         gf_site_run_plain(hint->key, GF_SITE_UNCONFIRMED, "DEL");
     }

@@ -50,7 +50,8 @@ struct gf_site_head {
     struct gf_site_cause cause;
 
     uint64_t draft_floor; /* of the value whose parts are arriving; GF_STAMP_OLD in a first copy */
-    uint64_t has_burst; /* not 0: one write has changed many cells, which are to arrive together */
+    uint64_t
+        has_burst; /* not 0: one write has changed several cells, which are to arrive together */
 
     /* Version 1 ends here, and passes over the rest. */
     uint64_t version;        /* of the highest message that was merged */
@@ -61,6 +62,7 @@ struct gf_site_head {
     uint64_t is_dropped;   /* 1: what was unconfirmed is in the filter now (dropped.h) */
     uint64_t covers_marks; /* 1: the floor is no write, but only carries dropped marks */
     uint64_t tail_start; /* the floor is an APPEND to so many bytes that were confirmed (tail.h) */
+    uint64_t confirmed_epoch; /* 1 + gf_site_key.epoch_ms at the first confirmation; 0 before it */
 };
 
 /* A client of this site has replaced the value, and the other site has not confirmed that. */

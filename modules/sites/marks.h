@@ -17,6 +17,9 @@
 #include "modules/bloom/filter.h"
 #include "modules/sites/value.h"
 
+/* One write can take a filter far past its limit. Beyond this, no mark makes the next layer. */
+#define GF_SITE_FILTER_SIZE_MAX (64u << 20)
+
 struct __attribute__((packed)) gf_site_rank {
     uint16_t index;
     uint8_t rank; /* 0 only creates the HyperLogLog */

@@ -7,7 +7,8 @@
 #include "modules/strings/hll.h"
 #include "modules/strings/strings.h"
 
-#define MARK_SIZE 32u /* bytes in a message, about */
+#define MARK_SIZE 32u        /* bytes in a message, about */
+#define RANGE_SIZE_MAX 2048u /* bytes of a SETRANGE: its bits fit into one message */
 
 #define BYTES_OF(it) ((struct gf_bytes){(const char *)&(it), sizeof(it)})
 
@@ -76,7 +77,7 @@ static void setrange_prepare(struct gf_site_key *key, struct gf_site_write *writ
     size_t size = gf_site_word(write, 3).size;
     char text[GF_I64_TEXT_MAX];
 
-    if (offset >= 0 && offset <= UINT32_MAX / 8 &&
+    if (offset >= 0 && offset <= UINT32_MAX / 8 && size <= RANGE_SIZE_MAX &&
         8 * size * MARK_SIZE < string_of(key, text).size &&
         bits_list(write, 8 * offset, 8 * (int64_t)size))
         write->marks = GF_SITE_BIT;
@@ -239,7 +240,7 @@ static bool marks_list(struct gf_site_hint *hint, const struct gf_site_write *wr
 
     if (write->marks == GF_SITE_ELEMENT)
         return gf_site_list_follow(hint, write, ids);
-    if (write->marks == GF_SITE_ITEM && bloom) {
+    if (write->marks == GF_SITE_ITEM && bloom && bloom->size <= GF_SITE_FILTER_SIZE_MAX / 2) {
         items_list(bloom, write, ids);
         layers_stamp(hint, bloom, write, stamp);
         return true;

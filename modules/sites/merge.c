@@ -84,7 +84,7 @@ static bool value_update(struct gf_site_merge *merge, const struct meeting *it)
 static bool cells_agree(const struct gf_site_cell *a, const struct gf_site_cell *b)
 {
     return a->has_base == b->has_base && gf_site_cell_total(a) == gf_site_cell_total(b) &&
-           a->sums[0].real + a->sums[1].real == b->sums[0].real + b->sums[1].real &&
+           gf_site_cell_real_total(a).high == gf_site_cell_real_total(b).high &&
            (!a->has_base || gf_site_bases_agree(a, b));
 }
 
@@ -127,6 +127,7 @@ static void cell_update(struct gf_site_merge *merge, struct meeting *it)
     bool is_beaten = gf_site_cell_own(cell, site) < gf_site_cell_own(&it->old, site);
     bool is_unconfirmed =
         (it->old.is_unconfirmed && (!is_beaten || cell->echo != 0)) || it->theirs->is_unconfirmed;
+    bool echoes;
 
     merge->result.lost_count += it->old.is_unconfirmed && is_beaten && !cells_agree(&it->old, cell);
     if (gf_site_cell_overflows(cell)) { /* as if the increments had come before the base */
@@ -141,9 +142,10 @@ static void cell_update(struct gf_site_merge *merge, struct meeting *it)
     } else if (has_text_for(&it->old, cell)) {
         cell->value = it->old.value;
     }
+    echoes = needs_echo(merge, it); /* a long base is a view of the value that is about to go */
     if (!value_update(merge, it))
         merge->result.refusal = GF_SITE_NO_ROOM;
-    else if (needs_echo(merge, it))
+    else if (echoes)
         cell_echo(merge, cell);
     else
         gf_site_hint_store(&merge->hint, cell, is_unconfirmed);

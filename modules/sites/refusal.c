@@ -113,8 +113,9 @@ static bool write_moves_element(const struct gf_site_write *write)
     return gf_site_write_is_in(write, "list") && write->row->key_last == 2;
 }
 
-size_t gf_site_moved_size(const struct gf_site_write *write, struct gf_object *source)
+static size_t moved_size(const struct gf_site_write *write)
 {
+    struct gf_object *source = write->source;
     struct gf_list_value list;
     struct gf_element element;
 
@@ -134,7 +135,7 @@ static const char *check_growth(struct gf_site_key *key, const struct gf_site_wr
     bool is_set = is_mset || strcmp(write->row->name, "JSON.SET") == 0;
     uint32_t first = is_mset && write->key_at > MSET_WORDS ? write->key_at - MSET_WORDS : 2;
     uint32_t end = is_mset ? write->key_at + 3 : write->count;
-    size_t size = write->moved_size;
+    size_t size = moved_size(write);
 
     if (write_moves_element(write) && gf_bytes_equal(write->words[1], key->name))
         return NULL;

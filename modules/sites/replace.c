@@ -53,18 +53,27 @@ static void records_sift(struct gf_site_merge *merge, enum gf_site_db db, uint64
     }
 }
 
-/* Dropped cells survive like any others. The value tells which are there, and the message which
- * removals matter. */
+static void dropped_removal_store(struct gf_site_merge *merge, struct gf_bytes id)
+{
+    struct gf_site_cell own;
+
+    gf_site_hint_load(&merge->hint, gf_site_merge_value(merge), id, &own);
+    if (own.is_dropped && !own.has_base)
+        gf_site_hint_store(&merge->hint, &own, true);
+}
+
+/* Dropped cells survive like any others. The value tells which are there, and the message and
+ * the draft which removals matter. */
 static void dropped_store(struct gf_site_merge *merge)
 {
+    struct gf_site_walk draft = {.key = merge->key, .db = GF_SITE_DRAFT};
     struct gf_loader cells = merge->message.cells;
-    struct gf_site_cell theirs, own;
+    struct gf_site_cell theirs;
 
-    while (gf_site_message_next(&cells, merge->message.version, &theirs)) {
-        gf_site_hint_load(&merge->hint, gf_site_merge_value(merge), theirs.id, &own);
-        if (own.is_dropped && !own.has_base)
-            gf_site_hint_store(&merge->hint, &own, true);
-    }
+    while (gf_site_message_next(&cells, merge->message.version, &theirs))
+        dropped_removal_store(merge, theirs.id);
+    for (struct gf_bytes id; gf_site_walk_next(&draft, &id);)
+        dropped_removal_store(merge, id);
     gf_site_dropped_store_cells(&merge->hint);
 }
 

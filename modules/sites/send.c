@@ -6,7 +6,9 @@
 
 #include <stdlib.h>
 
+#include "core/hash.h"
 #include "core/text.h"
+#include "modules/keyspace/stub.h"
 #include "modules/sites/marks.h"
 #include "modules/sites/order.h"
 #include "modules/sites/tail.h"
@@ -15,6 +17,8 @@
 #define SCAN_CELLS 4u           /* between two looks at the size */
 #define BURST_SIZE (900u << 10) /* under the lowest proto-max-bulk-len */
 #define LIST_CELLS 16384u /* so many changes of a list arrive at once, and so in their order */
+#define CLASS_CURSOR (UINT64_C(1) << 62) /* plus a class; no cursor of a dict has this bit */
+#define CLASSES 256u
 
 struct receipt {
     uint64_t zero; /* version 1 had the time here, so it takes this receipt for too old */
@@ -30,8 +34,6 @@ struct receipt {
     uint64_t has_sequel;  /* the next part is of the same phase, and so of the same step */
     uint64_t string_size; /* see tail.h */
 };
-
-#define RECEIPT_NUMBERS (sizeof(struct receipt) / sizeof(uint64_t))
 
 struct part {
     struct gf_site_hint hint;
@@ -108,18 +110,54 @@ static void part_add_all(struct part *part, enum gf_site_db db, const struct gf_
     gf_buf_deinit(&all);
 }
 
+/* A scan gives a small form all at once, and its few records can be those of very long fields. */
+static bool records_are_heavy(struct gf_site_key *key)
+{
+    const struct gf_object *object = gf_site_find(key, GF_SITE_DATA);
+    struct gf_site_walk walk = {.key = key, .db = GF_SITE_UNCONFIRMED};
+    char text[GF_SITE_TEXT_MAX];
+    size_t size = 0;
+
+    if (gf_site_kind_of(object) != GF_SITE_HASH || !gf_object_is_structure(object))
+        return false;
+    for (struct gf_bytes id, value; gf_site_walk_next(&walk, &id);)
+        size += gf_site_get(key, object, id, text, &value) ? value.size : 0;
+    return size > BURST_SIZE;
+}
+
+/* As gf_site_scan for such records: it appends one class, by the hash of their names. */
+static uint64_t class_scan(const struct gf_object *records, uint64_t cursor, struct gf_buf *ids)
+{
+    uint64_t class = cursor & CLASS_CURSOR ? cursor % CLASSES : 0;
+    struct gf_buf all = {0};
+
+    (void)gf_site_scan(records, 0, UINT32_MAX, &all);
+    for (struct gf_loader rest = gf_site_loader(gf_site_bytes(&all)); gf_loader_left(&rest) > 0;) {
+        struct gf_bytes id = gf_load_bytes(&rest);
+
+        if (gf_hash64(id.data, id.size, 0) % CLASSES == class)
+            gf_site_put_bytes(ids, id);
+    }
+    gf_buf_deinit(&all);
+    return class + 1 < CLASSES ? CLASS_CURSOR + class + 1 : 0;
+}
+
 /* Adds the cells of the value or those with unconfirmed records. Returns the next cursor. */
 static uint64_t part_fill(struct part *part, enum gf_site_db db, uint64_t cursor)
 {
     bool is_list = db == GF_SITE_UNCONFIRMED && part->hint.head.marks == GF_SITE_ELEMENT;
     bool is_burst = db == GF_SITE_UNCONFIRMED && part->hint.head.has_burst && !is_list;
     size_t size_limit = part->began_size + (is_burst ? BURST_SIZE : PART_SIZE);
+    const struct gf_object *object = gf_site_find(part->hint.key, db);
+    bool has_classes = db == GF_SITE_UNCONFIRMED && object && !gf_object_is_structure(object) &&
+                       records_are_heavy(part->hint.key);
     struct gf_buf ids = {0};
 
     do {
         ids.size = 0;
-        cursor = gf_site_scan(gf_site_find(part->hint.key, db), cursor,
-                              is_list ? LIST_CELLS : SCAN_CELLS, &ids);
+        cursor = has_classes ? class_scan(object, cursor, &ids)
+                             : gf_site_scan(object, cursor & CLASS_CURSOR ? 0 : cursor,
+                                            is_list ? LIST_CELLS : SCAN_CELLS, &ids);
         part_add_all(part, db, &ids);
     } while (cursor != 0 && (++part->work < GF_SITE_PART_CELLS || is_burst) &&
              part->message->size < size_limit);
@@ -189,7 +227,6 @@ static bool message_read(struct gf_site_key *key, const struct receipt *previous
     struct part part = {.message = message, .began_size = message->size};
     const struct gf_site_head *head = &part.hint.head;
     struct receipt sent = {.read_ms = key->now_ms, .phase = GF_SITE_SEND_RECORDS};
-    uint64_t numbers[RECEIPT_NUMBERS];
 
     gf_site_hint_open(&part.hint, key);
     if (head->since_ms == 0 || expiry_is_due(&part.hint) ||
@@ -207,9 +244,7 @@ static bool message_read(struct gf_site_key *key, const struct receipt *previous
     part_read_in_any_version(&part, &sent);
     sent.has_sequel = sent.cursor != 0 && sent.phase == head->phase;
 
-    memcpy(numbers, &sent, sizeof(numbers));
-    for (size_t i = 0; i < RECEIPT_NUMBERS; i++)
-        gf_site_put_u64(receipt, numbers[i]);
+    gf_site_put_numbers(receipt, &sent, sizeof(sent));
     gf_buf_add(receipt, gf_site_bytes(&part.recorded));
     gf_buf_deinit(&part.recorded);
     return true;
@@ -223,12 +258,9 @@ bool gf_site_read(struct gf_site_key *key, struct gf_buf *message, struct gf_buf
 /* Checks the whole receipt, and leaves the loader at its ids. */
 static bool receipt_load(struct gf_loader *loader, uint64_t now_ms, struct receipt *receipt)
 {
-    uint64_t numbers[RECEIPT_NUMBERS];
     struct gf_loader ids;
 
-    for (size_t i = 0; i < RECEIPT_NUMBERS; i++)
-        numbers[i] = gf_load_u64(loader);
-    memcpy(receipt, numbers, sizeof(numbers));
+    gf_site_load_numbers(loader, receipt, sizeof(*receipt));
     for (ids = *loader; gf_loader_left(&ids) > 0;) {
         struct gf_site_cell cell = {.id = gf_site_load_id(&ids)};
 
@@ -306,6 +338,7 @@ bool gf_site_confirm(struct gf_site_key *key, struct gf_bytes receipt)
         return true;
     while (gf_loader_left(&loader) > 0)
         cell_confirm(&hint, gf_load_bytes(&loader), sent.top);
+    hint.head.confirmed_epoch = hint.head.confirmed_epoch ?: key->epoch_ms + 1;
     head_confirm(&hint.head, &sent);
     return gf_site_hint_close(&hint);
 }

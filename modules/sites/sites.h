@@ -31,9 +31,9 @@ struct gf_site_write {
     const struct gf_command *row; /* NULL: a value was simply put there, or removed */
     const struct gf_bytes *words; /* their arity is checked, and nothing else */
     uint32_t count;
-    uint64_t seed;     /* the command's gf_exec.seed, which tells what SPOP takes */
-    uint32_t key_at;   /* for a refusal: the word that names this key */
-    size_t moved_size; /* for a refusal: of the element that LMOVE and its kin bring to this key */
+    uint64_t seed;            /* the command's gf_exec.seed, which tells what SPOP takes */
+    uint32_t key_at;          /* for a refusal: the word that names this key */
+    struct gf_object *source; /* for the target of LMOVE, SMOVE and their kin: the first value */
 
     /* What gf_site_before_write saw: */
     bool is_prepared;
@@ -71,10 +71,6 @@ const char *gf_site_refusal(struct gf_site_key *key, const struct gf_site_write 
  * NULL. The object is in `keyspace`, and may be a stub. */
 const char *gf_site_value_refusal(const struct gf_keyspace *keyspace,
                                   const struct gf_object *object);
-
-/* gf_site_moved_size - `moved_size` for the second key of a write. `source` is the value of its
- * first key, or NULL. */
-size_t gf_site_moved_size(const struct gf_site_write *write, struct gf_object *source);
 
 /* gf_site_before_write - looks at the key just before the command runs. Changes nothing, though it
  * may run a command that reads. Call it again if the command is run again. */

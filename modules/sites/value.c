@@ -198,7 +198,7 @@ bool gf_site_walk_next(struct gf_site_walk *walk, struct gf_bytes *ret_id)
     while (!walk->has_begun || walk->cursor != 0 || gf_loader_left(&walk->rest) > 0) {
         if (walk->has_begun && gf_loader_left(&walk->rest) > 0) {
             *ret_id = gf_load_bytes(&walk->rest);
-            if (walk->db != GF_SITE_DATA)
+            if (walk->db != GF_SITE_DATA && walk->db != GF_SITE_DRAFT)
                 *ret_id = gf_site_id_name(*ret_id); /* a record's name is an id */
             if (ret_id->size > 0)                   /* the head has none */
                 return true;

@@ -53,8 +53,8 @@ bool gf_site_get(struct gf_site_key *key, const struct gf_object *object, struct
 uint64_t gf_site_scan(const struct gf_object *object, uint64_t cursor, uint32_t count,
                       struct gf_buf *ids);
 
-/* Through the cells of the value, or through the records of a hint, which must stay as they are.
- * The owner sets the first two fields, zeroes the rest, and walks to the end. */
+/* Through the cells of the value or its draft, or through the records of a hint, which must stay as
+ * they are. The owner sets the first two fields, zeroes the rest, and walks to the end. */
 struct gf_site_walk {
     struct gf_site_key *key;
     enum gf_site_db db;

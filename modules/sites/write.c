@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "modules/keyspace/stub.h"
 #include "modules/sites/deadline.h"
 #include "modules/sites/dropped.h"
 #include "modules/sites/effect.h"
@@ -10,7 +11,7 @@
 #include "modules/sites/order.h"
 #include "modules/sites/tail.h"
 
-static struct gf_bytes counter_id(const struct gf_site_write *write)
+static struct gf_bytes first_id(const struct gf_site_write *write)
 {
     struct gf_loader loader = gf_site_loader(gf_site_bytes(&write->cells));
 
@@ -57,10 +58,22 @@ static void scores_note(struct gf_site_key *key, struct gf_buf *cells)
     *cells = noted;
 }
 
+/* SMOVE counts as an SADD to its target. */
+static bool member_arrives(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    char text[GF_SITE_TEXT_MAX];
+    struct gf_bytes value;
+
+    return gf_site_kind_of(write->source) == GF_SITE_SET && !gf_object_is_stub(write->source) &&
+           !gf_bytes_equal(write->words[1], key->name) &&
+           gf_site_get(key, write->source, first_id(write), text, &value);
+}
+
 static bool write_restates(struct gf_site_key *key, const struct gf_site_write *write)
 {
     struct gf_loader ids = gf_site_loader(gf_site_bytes(&write->cells));
-    bool restates = write->effect == GF_SITE_WRITES && write->row->key_last == 1 &&
+    bool restates = write->effect == GF_SITE_WRITES &&
+                    (write->row->key_last == 1 || member_arrives(key, write)) &&
                     (write->kind == GF_SITE_SET || write->kind == GF_SITE_ZSET);
     char text[GF_SITE_TEXT_MAX];
 
@@ -99,9 +112,9 @@ void gf_site_before_write(struct gf_site_key *key, struct gf_site_write *write)
     if (write->effect == GF_SITE_EDITS)
         gf_site_tail_prepare(key, write);
     if (write->effect == GF_SITE_INCREMENTS)
-        write->has_number = counter_get(key, counter_id(write), &write->number);
+        write->has_number = counter_get(key, first_id(write), &write->number);
     else if (write->effect == GF_SITE_ADDS_REAL)
-        write->real = real_get(key, counter_id(write), &write->has_number);
+        write->real = real_get(key, first_id(write), &write->has_number);
     else if (write->effect == GF_SITE_EDITS && key->version > 1)
         gf_site_marks_prepare(key, write);
     else if (write->effect == GF_SITE_MAY_WRITE)
@@ -132,7 +145,7 @@ static bool sum_stamp(struct gf_site_hint *hint, const struct gf_site_write *wri
     struct gf_site_sum *sum = &cell.sums[hint->key->site];
     int64_t number, amount;
 
-    gf_site_hint_find(hint, counter_id(write), write->has_number, &cell);
+    gf_site_hint_find(hint, first_id(write), write->has_number, &cell);
     if (!counter_get(hint->key, cell.id, &number) ||
         __builtin_sub_overflow(number, write->number, &amount) ||
         __builtin_add_overflow(sum->total, amount, &sum->total) || !gf_site_sum_fits(sum->total))
@@ -146,12 +159,14 @@ static bool real_stamp(struct gf_site_hint *hint, const struct gf_site_write *wr
 {
     struct gf_site_cell cell;
     struct gf_site_sum *sum = &cell.sums[hint->key->site];
+    struct gf_site_real before = {.high = write->real}, after = {0};
     bool is_present;
 
-    gf_site_hint_find(hint, counter_id(write), write->has_number, &cell);
-    sum->real += real_get(hint->key, cell.id, &is_present) - write->real;
+    gf_site_hint_find(hint, first_id(write), write->has_number, &cell);
+    after.high = real_get(hint->key, cell.id, &is_present);
+    sum->real = gf_site_real_add(sum->real, gf_site_real_subtract(after, before));
     sum->has_real = true;
-    if (hint->key->version > 1 && is_present && isfinite(sum->real))
+    if (hint->key->version > 1 && is_present && isfinite(sum->real.high))
         sum_store(hint, &cell, stamp);
     else if (gf_site_id_kind(cell.id) != GF_SITE_STRING)
         gf_site_hint_stamp_cell(hint, cell.id, stamp);
@@ -270,7 +285,7 @@ void gf_site_after_write(struct gf_site_key *key, const struct gf_site_write *wr
         value_replace(&hint, kind, stamp);
         hint.head.tail_start = tail_start;
     }
-    if (hint.unconfirmed.count > GF_SITE_PART_CELLS) /* two words for each cell */
+    if (hint.unconfirmed.count > 2) /* two words for each cell */
         hint.head.has_burst = true;
     if (kind != GF_SITE_NONE && begins_anew)
         gf_site_hint_stamp_deadline(&hint, stamp);

@@ -207,6 +207,19 @@ class Merges(Linked):
         settle(*self.sites)
         self.both(self.sites, ("KEYS", "s:unseen:*"), [])
 
+    def test_commands_with_two_keys_only_add_to_their_target(self):
+        write(self.east, ";".join(f"PFADD {key} old; SADD {key}:set m" for key in SPREAD_KEYS) + "; PFADD visitors a")
+        deliver(self.east)
+        with cut(*self.sites):
+            write(self.west, ";".join(f"PFADD {key} b; SREM {key}:set m" for key in SPREAD_KEYS))
+            write(self.east, ";".join(f"PFMERGE {key} visitors; SADD from m; SMOVE from {key}:set m"
+                                      for key in SPREAD_KEYS))
+        settle(*self.sites)
+        for key in SPREAD_KEYS:
+            self.both(self.sites, ("PFCOUNT", key), 3)
+            self.both(self.sites, ("SMEMBERS", f"{key}:set"), [b"m"])
+        self.east.ask("DEL", "visitors", *SPREAD_KEYS, *(f"{key}:set" for key in SPREAD_KEYS))
+
     def test_no_list_grows_beyond_the_limit(self):
         self.east.ask("RPUSH", "long", *(os.urandom(600 << 10) for _ in range(3)))
         for key in SPREAD_KEYS[:3]:

@@ -160,6 +160,8 @@ const char *site_run_words(struct site_fixture *site, const struct gf_bytes *wor
     write.row = gf_registry_find_words(site->exec.registry, words, count, &container);
     if (write.row && gf_command_arity_ok(write.row, count))
         keys = written_keys(&write, names);
+    if (keys == 2 && write.row->key_first == 1 && write.row->key_last == 2)
+        write.source = (struct gf_object *)gf_site_find(site_key(site, words[1]), GF_SITE_DATA);
     for (uint32_t i = 0; i < keys; i++) {
         const char *refusal = gf_site_refusal(site_key(site, names[i]), &write, site->races);
 

@@ -261,6 +261,14 @@ static void arrival_reap(const struct gf_edit_cause *cause, const struct gf_parc
     gf_key_edit_deinit(&edit);
 }
 
+static struct gf_bytes first_event_of(const struct step *step)
+{
+    struct gf_loader loader = gf_loader_of(step->words[2]);
+
+    (void)gf_load_u64(&loader);
+    return gf_load_bytes(&loader);
+}
+
 /* Sinks tell a command's change from an expiry by `x`, and do not look into it. */
 static void events_emit(const struct step *step, const struct gf_parcel *parcel, struct gf_exec *x)
 {
@@ -300,7 +308,7 @@ static bool put_step(const struct step *step)
     x.db = parcel.db;
     gf_capture_init(&capture, &cause, &x);
     if (parcel.db == 0)
-        gf_capture_prepare_key(&capture, parcel.key);
+        gf_capture_prepare_copy(&capture, parcel.key, first_event_of(step));
     place = gf_undo_place_of(hold, parcel.db, parcel.key);
     place.pace = gf_hold_pace_init(&pace, hold);
     if (!gf_parcel_find(&place) &&

@@ -1,6 +1,7 @@
 /* See capture.h. */
 #include "shards/storage/hints/capture.h"
 
+#include "modules/registry.h"
 #include <ctype.h>
 
 #include "core/text.h"
@@ -120,7 +121,7 @@ void gf_capture_init(struct gf_capture *capture, const struct gf_edit_cause *cau
     gf_captures_listen(cause->worker);
 }
 
-void gf_capture_prepare_key(struct gf_capture *capture, struct gf_bytes key)
+static void key_prepare(struct gf_capture *capture, struct gf_bytes key, const struct gf_exec *x)
 {
     struct gf_key_edit edit;
 
@@ -128,9 +129,22 @@ void gf_capture_prepare_key(struct gf_capture *capture, struct gf_bytes key)
         return;
     gf_key_edit_init(&edit, &capture->cause, key);
     gf_departure_reap(&edit);
-    if (capture->x->command && gf_hints_site_of(capture->cause.worker, key))
-        gf_site_writes_prepare(&capture->site, &edit, capture->x);
+    if (x->command && gf_hints_site_of(capture->cause.worker, key))
+        gf_site_writes_prepare(&capture->site, &edit, x);
     gf_key_edit_deinit(&edit);
+}
+
+/* Of the commands that run on copies, only PFMERGE adds to a value that the other site merges. */
+void gf_capture_prepare_copy(struct gf_capture *capture, struct gf_bytes key, struct gf_bytes event)
+{
+    static const struct gf_bytes words[] = {{"PFMERGE", sizeof("PFMERGE") - 1}, {"", 0}};
+    struct gf_worker *worker = capture->cause.worker;
+    struct gf_args args = {.words = words, .count = GF_COUNT(words)};
+    struct gf_exec x = {.args = &args};
+
+    if (gf_bytes_is(event, "pfadd"))
+        x.command = gf_registry_find(worker->plugins->registry, words[0]);
+    key_prepare(capture, key, &x);
 }
 
 /* MOVE and COPY name the database of their target. */
@@ -165,7 +179,7 @@ void gf_capture_prepare(struct gf_capture *capture)
     gf_keys_init(&keys, command, args->words, args->count);
     for (uint32_t i = 0; i < keys.count; i++) {
         if (gf_capture_may_change(x, keys.indexes[i]))
-            gf_capture_prepare_key(capture, args->words[keys.indexes[i]]);
+            key_prepare(capture, args->words[keys.indexes[i]], x);
     }
     gf_keys_deinit(&keys);
 }

@@ -46,10 +46,11 @@ bool gf_capture_may_change(const struct gf_exec *x, uint32_t at);
 void gf_capture_init(struct gf_capture *capture, const struct gf_edit_cause *cause,
                      const struct gf_exec *x);
 
-/* gf_capture_prepare - for the keys of x's command. gf_capture_prepare_key - for a write that no
- * command makes. */
+/* gf_capture_prepare - for the keys of x's command. gf_capture_prepare_copy - for a value that a
+ * command has changed on another node, with this first event. */
 void gf_capture_prepare(struct gf_capture *capture);
-void gf_capture_prepare_key(struct gf_capture *capture, struct gf_bytes key);
+void gf_capture_prepare_copy(struct gf_capture *capture, struct gf_bytes key,
+                             struct gf_bytes event);
 
 void gf_capture_end(struct gf_capture *capture);
 

@@ -86,10 +86,25 @@ enum gf_site_races gf_linked_key_races(const struct gf_destination *site)
     return site->refuses_all_conditions ? GF_SITE_REFUSES_ALL : GF_SITE_REFUSES_SOME;
 }
 
-static struct gf_site_write write_of(const struct gf_exec *x)
+static struct gf_object *source_of(const struct gf_exec *x)
 {
-    return (struct gf_site_write){
-        .row = x->command, .words = x->args->words, .count = x->args->count, .seed = x->seed};
+    struct gf_bytes key = x->args->words[1];
+    const struct gf_keyspace *keyspace = x->space->find(x->space, x->db, key);
+    uint64_t hash = gf_keyspace_hash(gf_keyspace_context_of(keyspace)->hash_seed, key);
+
+    return gf_keyspace_peek_key(keyspace, hash, key, x->now_ms);
+}
+
+static struct gf_site_write write_of(const struct gf_exec *x, struct gf_bytes key)
+{
+    bool is_target = x->command->key_first == 1 && x->command->key_last == 2 &&
+                     gf_bytes_equal(x->args->words[2], key);
+
+    return (struct gf_site_write){.row = x->command,
+                                  .words = x->args->words,
+                                  .count = x->args->count,
+                                  .seed = x->seed,
+                                  .source = is_target ? source_of(x) : NULL};
 }
 
 /* ---- refusals -------------------------------------------------------------------------------- */
@@ -126,15 +141,6 @@ static bool value_arrives(const struct gf_exec *x, uint32_t at)
            gf_bytes_match(GF_BYTES("RENAME*"), name, false);
 }
 
-static struct gf_object *source_of(struct gf_exec *x)
-{
-    struct gf_bytes key = x->args->words[1];
-    const struct gf_keyspace *keyspace = gf_exec_keyspace(x, key);
-    uint64_t hash = gf_keyspace_hash(gf_keyspace_context_of(keyspace)->hash_seed, key);
-
-    return gf_keyspace_peek_key(keyspace, hash, key, x->now_ms);
-}
-
 static const char *arrival_refusal(struct gf_exec *x, uint32_t at)
 {
     const struct gf_object *object = value_arrives(x, at) ? source_of(x) : NULL;
@@ -147,13 +153,12 @@ static const char *key_refusal(struct view *view, uint32_t at)
     struct gf_exec *x = view->x;
     struct gf_bytes name = x->args->words[at];
     const struct gf_destination *site = gf_hints_site_of(view->worker, name);
-    struct gf_site_write write = write_of(x);
+    struct gf_site_write write;
 
     if (!site || !gf_capture_may_change(x, at))
         return NULL;
+    write = write_of(x, name);
     write.key_at = at;
-    if (at == 2 && x->command->key_first == 1)
-        write.moved_size = gf_site_moved_size(&write, source_of(x));
     view->key =
         (struct gf_site_key){.name = name,
                              .hash = gf_keyspace_hash(view->worker->server->hash_seed, name),
@@ -214,7 +219,7 @@ void gf_site_writes_prepare(struct gf_site_writes *writes, struct gf_key_edit *e
 {
     struct written it = {
         .key = edit->key,
-        .write = write_of(x),
+        .write = write_of(x, edit->key),
         .has_changed = gf_command_is_sum(x->command) && (x->command->key_flags & GF_KEY_RM),
     };
     struct gf_linked_key linked;

@@ -659,3 +659,94 @@ Test(sites, a_list_stops_growing_at_its_limit)
     run(&a, "LTRIM k 0 499");
     both_answer("LLEN k", ":500\r\n");
 }
+
+Test(sites, the_cells_of_small_commands_arrive_together)
+{
+    for (uint32_t i = 0; i < 100; i++)
+        cr_assert_eq(site_run(&a, "BITFIELD k SET u32 #%u 4294967295", i)[0], '*');
+    cr_assert(site_send(&a, &b));
+    EXEC_EXPECT(&b.exec, "BITCOUNT k", ":3200\r\n");
+}
+
+Test(sites, a_few_long_fields_take_several_messages)
+{
+    given("HSET k old 1");
+    for (uint32_t i = 0; i < 120; i++) {
+        static char value[20000];
+        char name[GF_I64_TEXT_MAX];
+        struct gf_bytes words[] = {
+            GF_BYTES("HSET"), KEY, gf_bytes_of_u64(name, i), {value, sizeof(value)}};
+
+        cr_assert_eq(site_run_words(&a, words, GF_COUNT(words))[0], ':');
+    }
+    cr_assert(site_send(&a, &b));
+    for (uint32_t i = 0; i < 1000; i++) /* the hint becomes a dict within the round */
+        cr_assert_eq(site_run(&a, "HSET k short%u 1", i)[0], ':');
+    both_answer("HLEN k", ":1121\r\n");
+    cr_expect_lt(a.message_max, 300000);
+}
+
+Test(sites, a_pop_of_all_members_leaves_those_that_it_has_not_seen)
+{
+    fill(&a, false, 2000);
+    fill(&b, false, 2000);
+    run(&b, "SADD k job");
+    run(&a, "SPOP k 5000");
+    both_answer("SMEMBERS k", "*1\r\n$3\r\njob\r\n");
+}
+
+Test(sites, a_member_that_is_moved_beats_its_earlier_removal)
+{
+    given("SADD from m");
+    given("SADD k m n");
+    run(&b, "SREM k m n");
+    run(&a, "SMOVE from k m");
+    run(&a, "SMOVE from k n");
+    both_answer("SMEMBERS k", "*1\r\n$1\r\nm\r\n");
+}
+
+Test(sites, a_huge_layer_of_a_filter_is_sent)
+{
+    given("BF.RESERVE k 0.000000001 400 EXPANSION 32768");
+    for (uint32_t i = 0; i < 401; i++)
+        cr_assert_eq(site_run(&a, "BF.ADD k %u", i)[0], ':');
+    both_answer("BF.CARD k", ":401\r\n");
+}
+
+Test(sites, a_float_is_added_to_a_long_number)
+{
+    cr_assert_eq(site_run(&a, "HSET k f 1.%0300d", 0)[0], ':');
+    pass(1);
+    run(&b, "HINCRBYFLOAT k f 1");
+    cr_assert(site_send(&b, &a));
+    both_answer("HGET k f", "$1\r\n2\r\n");
+}
+
+Test(sites, floats_keep_their_digits_beside_large_sums)
+{
+    given("SET k 1e17");
+    given("INCRBYFLOAT k -1e17");
+    given("SET balance 1000000");
+    given("INCRBYFLOAT balance -999999.875");
+    for (uint32_t i = 0; i < 2; i++) {
+        run(i == 0 ? &a : &b, "INCRBYFLOAT k 1");
+        run(i == 0 ? &a : &b, "INCRBYFLOAT balance 0.1");
+    }
+    both_answer("MGET k balance", "*2\r\n$1\r\n2\r\n$5\r\n0.325\r\n");
+}
+
+Test(sites, changes_beside_a_draft_are_dropped_and_survive_it)
+{
+    given("SADD k 7 old");
+    (void)exec_run(&b.exec, "DEL k");
+    fill(&b, false, 2000);
+    gf_site_after_write(site_key(&b, KEY), &(struct gf_site_write){0});
+    cr_assert(site_send(&b, &a));
+    pass(1);
+    run(&a, "SREM k 7");
+    run(&a, "SADD k new");
+    site_drop(&a, KEY);
+    cr_expect_null(gf_site_find(site_key(&a, KEY), GF_SITE_UNCONFIRMED));
+    cr_expect_not_null(gf_site_find(site_key(&a, KEY), GF_SITE_DRAFT));
+    both_answer("SMISMEMBER k 7 8 old new", "*4\r\n:0\r\n:1\r\n:0\r\n:1\r\n");
+}
