@@ -6,6 +6,7 @@ import shutil
 import tempfile
 
 from site_nodes import PREFIX, SitesCase, contents, cut, deliver, link, link_to, settle
+from spread_nodes import share
 from support import resp
 from support.fixture import eventually, run
 
@@ -64,6 +65,36 @@ class DeadSite(SitesCase):
 
     def test_the_same_with_clusters(self):
         self.check_unsent_changes_are_merged(self.site(*LIMIT, layout="spread"), self.site(layout="leader"))
+
+    def test_dropped_hints_move_with_their_partitions(self):
+        east, west = self.site(*LIMIT, layout="spread"), self.site()
+        keys = [f"s:old:{i}" for i in range(200)]
+        link(east, west)
+        east.ask_all([("SET", key, 1) for key in keys])
+        deliver(east)
+        west.kill()
+        east.ask("DEL", *keys)
+        flood(east, 3000)
+        joined = east.servers.add()
+        self.assertTrue(eventually(lambda: share(joined) > 0, 120))
+        east.wait_ready()
+        west.start()
+        heal(east, west)
+        self.assertEqual(west.ask("EXISTS", *keys), 0)
+
+    def test_it_dies_while_its_large_value_is_under_way(self):
+        east, west = self.pair(*LIMIT)
+        west.ask("SADD", "large", *range(200000))
+        east.ask("SADD", "s:k", "old")
+        deliver(east)
+        west.ask("RENAME", "large", "s:k")
+        self.assertTrue(eventually(lambda: hints(west, "delivered") > 2, 60, 0))
+        west.kill()
+        for first in range(0, 10000, 500):
+            east.ask("SADD", "s:k", *(f"new:{i}" for i in range(first, first + 500)))
+        west.start()
+        heal(east, west)
+        self.assertEqual(east.ask("SCARD", "s:k"), 210000)
 
     def test_the_second_site_survives_too(self):
         west, east = self.pair(*LIMIT)
@@ -134,24 +165,25 @@ class DeadSite(SitesCase):
     def test_it_comes_back_with_older_data(self):
         east, west = self.pair()
         node, copy = west.leader(), self.enterContext(tempfile.TemporaryDirectory())
-        write(west, "INCRBY s:n 10; SET s:deleted 1; HSET s:h a 1 b 1; SITE.WAIT 0")
+        write(west, "INCRBY s:n 10; INCRBYFLOAT s:f 0.5; SET s:deleted 1; HSET s:h a 1 b 1; SITE.WAIT 0")
         with cut(east):
             write(west, "SET s:stale 1")
             node.pause()
             shutil.copytree(node.directory, copy, dirs_exist_ok=True, ignore=shutil.ignore_patterns("stderr"))
             node.resume()
-        write(west, "INCRBY s:n 10; SITE.WAIT 0")
+        write(west, "INCRBY s:n 10; INCRBYFLOAT s:f 2; SITE.WAIT 0")
         write(east, "DEL s:deleted s:stale; HDEL s:h a; SET s:later 1; SITE.WAIT 0")
         node.kill()
         node.wipe()
         shutil.copytree(copy, node.directory, dirs_exist_ok=True)
         with cut(east, west):
             west.start()
-            write(west, "SET s:own 1; HSET s:h c 1")
+            write(west, "SET s:own 1; HSET s:h c 1; INCR s:n; INCRBYFLOAT s:f 0.25")
         east.leader().wait_log("has gone back to older data")
         heal(east, west)
         self.assertEqual({key: value for key, (_, value, _) in contents(west).items()},
-                         {b"s:n": b"20", b"s:h": {b"b": b"1", b"c": b"1"}, b"s:later": b"1", b"s:own": b"1"})
+                         {b"s:n": b"21", b"s:f": b"2.75", b"s:h": {b"b": b"1", b"c": b"1"}, b"s:later": b"1",
+                          b"s:own": b"1"})
 
     def test_an_unlinked_site_stays_so_until_the_other_is_preferred(self):
         east, west = self.pair()

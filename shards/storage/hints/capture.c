@@ -1,7 +1,6 @@
 /* See capture.h. */
 #include "shards/storage/hints/capture.h"
 
-#include "modules/registry.h"
 #include <ctype.h>
 
 #include "core/text.h"

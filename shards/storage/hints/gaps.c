@@ -2,7 +2,8 @@
 #include "shards/storage/hints/gaps.h"
 
 #include "core/text.h"
-#include "modules/sites/marks.h"
+#include "modules/sets/sets.h"
+#include "modules/sites/cell.h"
 #include "modules/strings/strings.h"
 #include "shards/base/stats/bounds.h"
 #include "shards/server.h"
@@ -10,10 +11,8 @@
 #include "shards/storage/hints/survey.h"
 #include "shards/worker.h"
 
-#define GAPS_NUMBERS (sizeof(struct gf_gaps) / sizeof(uint64_t))
-#define FILTER_ERROR "0.000001"
-#define FILTER_CAPACITY "256" /* items of its first layer, which has a kilobyte */
-#define FILTER_FRONT_WORDS 7u /* of BF.INSERT, before the items */
+#define ITEM_SHIFT 9  /* the rest is packed into 7 bytes */
+#define ITEM_SIZE 10u /* bytes in a set, about */
 #define COMMAND_ITEMS 64u
 #define FILTER_SHARES 2u     /* of the limit of hints, or of the default if that is higher */
 #define EVICTED_STEP_MS 100u /* so that few evictions write the stamp */
@@ -70,7 +69,6 @@ static struct gf_gaps gaps_load(const struct gf_worker *worker,
 {
     const struct gf_object *object = object_find(worker, partition, false);
     uint64_t link = gf_hints_destination(worker, GF_SITE_INDEX)->number;
-    uint64_t numbers[GAPS_NUMBERS];
     char text[GF_I64_TEXT_MAX];
     struct gf_loader loader;
     struct gf_gaps gaps;
@@ -78,9 +76,7 @@ static struct gf_gaps gaps_load(const struct gf_worker *worker,
     if (!object || gf_object_type(object) != GF_TYPE_STRING)
         return (struct gf_gaps){.link = link};
     loader = gf_site_loader(gf_string_bytes(object, text));
-    for (size_t i = 0; i < GAPS_NUMBERS; i++)
-        numbers[i] = gf_load_u64(&loader);
-    memcpy(&gaps, numbers, sizeof(gaps));
+    gf_site_load_numbers(&loader, &gaps, sizeof(gaps));
     return gaps.link == link ? gaps
                              : (struct gf_gaps){.link = link, .evicted_stamp = gaps.evicted_stamp};
 }
@@ -92,12 +88,9 @@ struct gf_gaps gf_gaps_of(const struct gf_key_edit *edit)
 
 static void gaps_store(const struct gf_key_edit *edit, const struct gf_gaps *gaps)
 {
-    uint64_t numbers[GAPS_NUMBERS];
     struct gf_buf text = {0};
 
-    memcpy(numbers, gaps, sizeof(numbers));
-    for (size_t i = 0; i < GAPS_NUMBERS; i++)
-        gf_site_put_u64(&text, numbers[i]);
+    gf_site_put_numbers(&text, gaps, sizeof(*gaps));
     command_run(edit, false, (struct gf_bytes[]){GF_BYTES("SET"), {0}, gf_buf_bytes(&text)}, 3);
     gf_buf_deinit(&text);
 }
@@ -122,17 +115,19 @@ void gf_gaps_add_evicted(const struct gf_key_edit *edit, uint64_t stamp)
 
 /* ---- the filter ------------------------------------------------------------------------------ */
 
-const struct gf_bloom *gf_gaps_filter(const struct gf_worker *worker,
-                                      const struct gf_partition *partition)
+const struct gf_object *gf_gaps_filter(const struct gf_worker *worker,
+                                       const struct gf_partition *partition)
 {
-    return gf_site_filter_of(object_find(worker, partition, true));
+    const struct gf_object *object = object_find(worker, partition, true);
+
+    return object && gf_object_type(object) == GF_TYPE_SET ? object : NULL;
 }
 
-bool gf_gaps_filter_has(const struct gf_bloom *filter, uint64_t item)
+bool gf_gaps_filter_has(const struct gf_object *filter, uint64_t item)
 {
-    struct gf_bytes bytes = {(const char *)&item, sizeof(item)};
+    char text[GF_I64_TEXT_MAX];
 
-    return filter && gf_bloom_has(filter, gf_bloom_hash(bytes, NULL));
+    return gf_set_has(filter, gf_bytes_of_u64(text, item >> ITEM_SHIFT));
 }
 
 static void filter_remove(const struct gf_key_edit *edit)
@@ -144,20 +139,20 @@ static void filter_remove(const struct gf_key_edit *edit)
 void gf_gaps_add_dropped(const struct gf_key_edit *edit, struct gf_bytes items, uint64_t stamp,
                          uint64_t ticket_ms)
 {
-    struct gf_bytes words[FILTER_FRONT_WORDS + COMMAND_ITEMS] = {
-        GF_BYTES("BF.INSERT"), {0},
-        GF_BYTES("CAPACITY"),  GF_BYTES(FILTER_CAPACITY),
-        GF_BYTES("ERROR"),     GF_BYTES(FILTER_ERROR),
-        GF_BYTES("ITEMS")};
+    struct gf_bytes words[2 + COMMAND_ITEMS] = {GF_BYTES("SADD")};
+    char texts[GF_COUNT(words)][GF_I64_TEXT_MAX];
     struct gf_gaps gaps = gf_gaps_of(edit);
 
     if (gaps.dropped_stamp == GF_STAMP_NEVER) /* it would be of an earlier epoch */
         filter_remove(edit);
     for (size_t at = 0; at < items.size;) {
-        uint32_t count = FILTER_FRONT_WORDS;
+        uint32_t count = 2;
 
-        for (; at < items.size && count < GF_COUNT(words); at += sizeof(uint64_t))
-            words[count++] = (struct gf_bytes){items.data + at, sizeof(uint64_t)};
+        for (uint64_t item; at < items.size && count < GF_COUNT(words); at += sizeof(item)) {
+            memcpy(&item, items.data + at, sizeof(item));
+            words[count] = gf_bytes_of_u64(texts[count], item >> ITEM_SHIFT);
+            count++;
+        }
         command_run(edit, true, words, count);
     }
     if (stamp <= gaps.dropped_stamp && ticket_ms <= gaps.dropped_ms)
@@ -188,14 +183,14 @@ bool gf_gaps_are_full(const struct gf_worker *worker)
 
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         uint16_t id = worker->owned[i];
-        const struct gf_bloom *filter = gf_hints_keyspace(worker, id, GF_HIDDEN_GAPS)
-                                            ? gf_gaps_filter(worker, worker->partitions[id])
-                                            : NULL;
+        const struct gf_object *filter = gf_hints_keyspace(worker, id, GF_HIDDEN_GAPS)
+                                             ? gf_gaps_filter(worker, worker->partitions[id])
+                                             : NULL;
 
         if (filter && gaps_load(worker, worker->partitions[id]).dropped_stamp != GF_STAMP_NEVER)
-            size += filter->size;
+            size += ITEM_SIZE * gf_set_count(filter);
     }
-    return 2 * size > share / worker->server->cores_count; /* the next layer doubles a filter */
+    return size > share / worker->server->cores_count;
 }
 
 /* ---- traces ---------------------------------------------------------------------------------- */

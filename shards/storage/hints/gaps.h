@@ -2,7 +2,8 @@
  * that keys were evicted. GF_HIDDEN_GAPS has it, under names that hash to the partition:
  *
  *   TAG         the numbers of struct gf_gaps, as LEB128
- *   {TAG}       the Bloom filter of modules/sites/dropped.h
+ *   {TAG}       the filter of modules/sites/dropped.h: a set with the upper 55 bits of each item.
+ *               A Bloom filter is smaller, but each of its errors loses a write
  *
  * An edit of any key of the partition may read and change them, without their lock. No client can.
  *
@@ -12,8 +13,6 @@
 #pragma once
 
 #include "shards/storage/hints/key_edit.h"
-
-struct gf_bloom;
 
 /* Stored in this order. */
 struct gf_gaps {
@@ -28,9 +27,9 @@ struct gf_gaps {
 struct gf_gaps gf_gaps_of(const struct gf_key_edit *edit);
 
 /* gf_gaps_filter - or NULL. gf_gaps_filter_has - the same item as in gf_site_key.is_dropped. */
-const struct gf_bloom *gf_gaps_filter(const struct gf_worker *worker,
-                                      const struct gf_partition *partition);
-bool gf_gaps_filter_has(const struct gf_bloom *filter, uint64_t item);
+const struct gf_object *gf_gaps_filter(const struct gf_worker *worker,
+                                       const struct gf_partition *partition);
+bool gf_gaps_filter_has(const struct gf_object *filter, uint64_t item);
 
 /* gf_gaps_add_dropped - the results of gf_site_drop. */
 void gf_gaps_add_dropped(const struct gf_key_edit *edit, struct gf_bytes items, uint64_t stamp,

@@ -11,7 +11,7 @@ struct gf_linked_key {
     struct gf_site_key key; /* first */
     struct gf_key_edit *edit;
     struct gf_gaps gaps;
-    const struct gf_bloom *filter; /* borrowed; or NULL */
+    const struct gf_object *filter; /* borrowed; or NULL */
 };
 
 /* gf_linked_key_open - while a site is linked. The result lasts as long as `linked` and `edit`. */

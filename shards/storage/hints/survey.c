@@ -107,11 +107,11 @@ uint32_t gf_survey_stuck(const struct gf_worker *worker)
 bool gf_survey_site_is_away(const struct gf_worker *worker)
 {
     const struct gf_hints *hints = worker->hints;
+    const struct tally *tally = hints->survey ? &hints->survey->tallies[GF_SITE_INDEX] : NULL;
+    uint64_t patience_ns = hints->figures[GF_SITE_INDEX].error[0] ? FAILING_AWAY_NS : AWAY_NS;
 
-    return hints->survey &&
-           worker->core->now_ns >
-               hints->survey->tallies[GF_SITE_INDEX].delivered_ns +
-                   (hints->figures[GF_SITE_INDEX].error[0] ? FAILING_AWAY_NS : AWAY_NS);
+    return tally && (worker->core->now_ns > tally->delivered_ns + patience_ns ||
+                     worker->core->now_ns > tally->moved_ns + AWAY_NS);
 }
 
 static void tally_publish(struct tally *tally, int64_t size)

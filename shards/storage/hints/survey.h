@@ -39,7 +39,8 @@ uint32_t gf_survey_full(const struct gf_worker *worker);
 uint32_t gf_survey_stuck(const struct gf_worker *worker);
 
 /* gf_survey_site_is_away - hints of this core wait, and the other site has taken none for 3 s; or
- * for half a second, and the last round has failed. */
+ * for half a second, and the last round has failed. Or it takes too few: the hints have been full
+ * for 3 s, without getting smaller. */
 bool gf_survey_site_is_away(const struct gf_worker *worker);
 
 /* A core's *sequence* numbers the calls of SITE.WAIT, which must not depend on clocks. Its high
