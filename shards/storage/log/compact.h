@@ -87,6 +87,7 @@ struct gf_compact {
     uint64_t before;  /* `written` when the partition began */
     uint64_t most;    /* the largest part of `written` for one partition */
     uint64_t pieces;  /* the part of `written` for the key that is in pieces */
+    int64_t paced;    /* by which clients were ahead of their pace when room last was to spare */
 
     /* The same progress, in bytes of memory. */
     uint64_t data;        /* of the keys that the round has written */

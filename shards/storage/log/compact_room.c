@@ -28,6 +28,7 @@
 #define GROUP_SIZE 8192u /* bytes that a round may take for each group, besides its keys */
 #define SPARE_PART 16u   /* of a segment, and of the data: what a round may take besides the keys */
 #define NEXT_PART 8u     /* of a round: the next one may be so much larger */
+#define PACE_PART 16u    /* of a round's rate: what clients keep when room is short */
 #define CERTAIN_PART 2u  /* the sizes of keys do not say more of the data's than that */
 #define STEP_PART 16u    /* of a round and a segment: less growth of the log calls for no round */
 #define GAIN_PART 4u     /* of the data: a round that gains less is not worth it */
@@ -303,6 +304,17 @@ static void limit_account(struct gf_worker *worker)
         worker->compact.misbooked = -others;
 }
 
+static uint64_t spare_size(const struct gf_worker *worker);
+
+/* Bytes that clients have appended in this round, less their part of what the round has. */
+static int64_t lead_size(const struct gf_worker *worker)
+{
+    uint64_t all = gf_journal_appended(worker->durable.journal) - worker->compact.begin;
+    uint64_t useful = useful_size(&worker->compact);
+
+    return (int64_t)gf_less(all, useful) - (int64_t)(useful / PACE_PART);
+}
+
 /* A round that cannot go on claims nothing, and nobody waits for it. */
 void gf_compact_tell(struct gf_worker *worker)
 {
@@ -311,6 +323,8 @@ void gf_compact_tell(struct gf_worker *worker)
 
     limit_account(worker);
     gf_compact_publish(worker, goes_on);
+    if (worker->compact.is_running && spare_size(worker) > 0)
+        worker->compact.paced = lead_size(worker);
 }
 
 void gf_compact_measure(struct gf_worker *worker)
@@ -368,6 +382,7 @@ void gf_compact_measure_begin(struct gf_worker *worker)
     compact->own = 0;
     compact->wasted = 0;
     compact->lost_data = 0;
+    compact->paced = 0;
     compact->data = 0;
     compact->booked = data_account(worker);
     compact->most = 0;
@@ -564,7 +579,9 @@ static uint64_t in_flight_size(const struct gf_worker *worker)
 
 /* Bytes that others may write now: this round needs its room, and when it has ended, and what was
  * before it has gone, the next one does. That one's size is estimated again when this one ends. If
- * it then lacks the least bit of room, it never begins: hence the margin. */
+ * it then lacks the least bit of room, it never begins: hence the margin.
+ *
+ * Clients get the last of the room in step with the round: keeps_pace. */
 static uint64_t spare_size(const struct gf_worker *worker)
 {
     uint64_t first_mark = worker->compact.first_mark;
@@ -575,6 +592,8 @@ static uint64_t spare_size(const struct gf_worker *worker)
     uint64_t now = gf_compact_need_size(worker);
     uint64_t margin = worker->settings.durability_segment_size + in_flight_size(worker);
 
+    if (has_begun(worker) && !worker->layout.mixes_leaders)
+        margin += size_left(worker) / PACE_PART;
     return gf_less(gf_compact_share_size(worker), (now > after ? now : after) + margin);
 }
 
@@ -594,11 +613,21 @@ static bool awaits_verdict(const struct gf_worker *worker)
            gf_compact_room_for_round(worker) >= gf_compact_need_size(worker);
 }
 
+/* Without room to spare, clients go on slowly. Otherwise a write would wait for the whole round,
+ * which takes the longer the more data there is. */
+static bool keeps_pace(const struct gf_worker *worker)
+{
+    return has_begun(worker) && !worker->layout.mixes_leaders &&
+           lead_size(worker) < worker->compact.paced &&
+           gf_compact_share_size(worker) >
+               gf_compact_need_size(worker) + worker->settings.durability_segment_size / 2;
+}
+
 bool gf_compact_needs_room(const struct gf_worker *worker)
 {
     if (worker->loading.moves)
         return false;
-    if (spare_size(worker) > 0)
+    if (spare_size(worker) > 0 || keeps_pace(worker))
         return false;
     if (is_ending(worker))
         return !is_stuck(worker);

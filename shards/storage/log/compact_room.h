@@ -93,8 +93,8 @@ uint64_t gf_compact_partitions_left(const struct gf_worker *worker);
 /* gf_compact_may_write - there is a partition to begin, or to go on with. */
 bool gf_compact_may_write(const struct gf_worker *worker);
 
-/* gf_compact_needs_room - a round takes all the room there is: others write when it is done, and
- * there is more. */
+/* gf_compact_needs_room - a round takes all the room there is: others wait until it has got
+ * further. */
 bool gf_compact_needs_room(const struct gf_worker *worker);
 
 /* gf_compact_lose - a write has made the round begin again with `data` bytes, which took `size` in
