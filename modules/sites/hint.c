@@ -20,7 +20,7 @@
 
 _Static_assert(GF_SITE_AHEAD_MS < FORGOTTEN_AGE_MS, "clocks differ by less than that age");
 _Static_assert(2 * GF_SITE_TICKET_MS <= GF_SITE_KEEP_MS, "a stamp outlasts receipt and message");
-_Static_assert(HEAD_NUMBERS == 26, "a released head only gets more numbers at its end");
+_Static_assert(HEAD_NUMBERS == 25, "another head needs another HEAD_VERSION");
 
 /* ---- reading ---- */
 
@@ -143,7 +143,7 @@ static void record_load(const struct gf_dict_entry *entry, struct gf_site_cell *
     }
 }
 
-/* A site that yields has gone on counting before it has heard of the epoch. If it had nothing
+/* A site with older data has gone on counting before it has heard of the epoch. If it had nothing
  * unconfirmed at the epoch's start, the confirmed record tells by how much: that is a new sum. */
 static void sum_renew(const struct gf_site_hint *hint, struct gf_site_cell *cell)
 {
@@ -155,7 +155,6 @@ static void sum_renew(const struct gf_site_hint *hint, struct gf_site_cell *cell
     struct gf_dict_entry entry;
 
     if (sum->born >= epoch || sum->stamp < epoch || hint->head.since_ms < key->epoch_ms ||
-        (hint->head.confirmed_epoch != 0 && hint->head.confirmed_epoch != key->epoch_ms + 1) ||
         !field_find(key, GF_SITE_STAMPS, cell->id, &entry))
         return;
     record_load(&entry, &confirmed);
@@ -176,7 +175,8 @@ static void record_parse(const struct gf_site_hint *hint, const struct gf_dict_e
     record_load(entry, cell);
     if (epoch == 0)
         return;
-    if (hint->key->yields && cell->is_unconfirmed && gf_site_id_kind(cell->id) != GF_SITE_LAYER)
+    if (hint->key->has_gone_back && cell->is_unconfirmed &&
+        gf_site_id_kind(cell->id) != GF_SITE_LAYER)
         sum_renew(hint, cell);
     if ((gf_site_cell_erase(cell, epoch) || !gf_site_cell_has_sums(cell)) && is_present)
         cell->stamp = gf_stamp_max(cell->stamp, GF_STAMP_OLD);
@@ -402,7 +402,7 @@ bool gf_site_hint_close(struct gf_site_hint *hint)
         head->since_sequence = hint->key->sequence;
     }
     if (!has_work && head->since_ms != 0) {
-        head->since_ms = head->since_sequence = head->confirmed_epoch = 0;
+        head->since_ms = head->since_sequence = 0;
         gf_site_hint_restart(hint, GF_SITE_SEND_RECORDS);
         gf_site_run_plain(hint->key, GF_SITE_UNCONFIRMED, "DEL");
     }

@@ -62,7 +62,6 @@ struct gf_site_head {
     uint64_t is_dropped;   /* 1: what was unconfirmed is in the filter now (dropped.h) */
     uint64_t covers_marks; /* 1: the floor is no write, but only carries dropped marks */
     uint64_t tail_start; /* the floor is an APPEND to so many bytes that were confirmed (tail.h) */
-    uint64_t confirmed_epoch; /* 1 + gf_site_key.epoch_ms at the first confirmation; 0 before it */
 };
 
 /* A client of this site has replaced the value, and the other site has not confirmed that. */

@@ -151,14 +151,24 @@ static uint64_t part_fill(struct part *part, enum gf_site_db db, uint64_t cursor
     const struct gf_object *object = gf_site_find(part->hint.key, db);
     bool has_classes = db == GF_SITE_UNCONFIRMED && object && !gf_object_is_structure(object) &&
                        records_are_heavy(part->hint.key);
+    const uint64_t from = cursor;
     struct gf_buf ids = {0};
 
     do {
+        size_t size = part->message->size, recorded_size = part->recorded.size;
+        uint64_t before = cursor;
+
         ids.size = 0;
         cursor = has_classes ? class_scan(object, cursor, &ids)
                              : gf_site_scan(object, cursor & CLASS_CURSOR ? 0 : cursor,
                                             is_list ? LIST_CELLS : SCAN_CELLS, &ids);
         part_add_all(part, db, &ids);
+        if (part->message->size > part->began_size + BURST_SIZE && before != from) {
+            part->message->size = size; /* these cells begin the next part */
+            part->recorded.size = recorded_size;
+            cursor = before;
+            break;
+        }
     } while (cursor != 0 && (++part->work < GF_SITE_PART_CELLS || is_burst) &&
              part->message->size < size_limit);
     gf_buf_deinit(&ids);
@@ -338,7 +348,6 @@ bool gf_site_confirm(struct gf_site_key *key, struct gf_bytes receipt)
         return true;
     while (gf_loader_left(&loader) > 0)
         cell_confirm(&hint, gf_load_bytes(&loader), sent.top);
-    hint.head.confirmed_epoch = hint.head.confirmed_epoch ?: key->epoch_ms + 1;
     head_confirm(&hint.head, &sent);
     return gf_site_hint_close(&hint);
 }

@@ -31,6 +31,7 @@ struct gf_site_key {
     uint8_t site;           /* 0 or 1 */
     uint8_t version;        /* that all nodes of both sites are known to understand */
     bool yields;            /* where both have a cell without a stamp, the other site's holds */
+    bool has_gone_back;     /* to older data: the old link has had nothing after epoch_ms */
     uint64_t evicted_stamp; /* the highest of gf_site_evicted, or more; 0: no key was evicted */
     uint64_t epoch_ms;      /* stamps and sums from before then are void; or 0 */
     uint64_t dropped_stamp; /* the highest of gf_site_drop that is in the filter; 0 without one */

@@ -208,7 +208,8 @@ class Merges(Linked):
         self.both(self.sites, ("KEYS", "s:unseen:*"), [])
 
     def test_commands_with_two_keys_only_add_to_their_target(self):
-        write(self.east, ";".join(f"PFADD {key} old; SADD {key}:set m" for key in SPREAD_KEYS) + "; PFADD visitors a")
+        write(self.east, ";".join(f"DEL {key}; SADD {key}:set m" for key in SPREAD_KEYS) + "; PFADD visitors a old")
+        write(self.east, ";".join(f"PFADD {key} old" for key in SPREAD_KEYS[:4]))
         deliver(self.east)
         with cut(*self.sites):
             write(self.west, ";".join(f"PFADD {key} b; SREM {key}:set m" for key in SPREAD_KEYS))

@@ -261,12 +261,17 @@ static void arrival_reap(const struct gf_edit_cause *cause, const struct gf_parc
     gf_key_edit_deinit(&edit);
 }
 
-static struct gf_bytes first_event_of(const struct step *step)
+/* The event "new" can come before it. */
+static struct gf_bytes first_change_of(const struct step *step)
 {
-    struct gf_loader loader = gf_loader_of(step->words[2]);
+    for (struct gf_loader rest = gf_loader_of(step->words[2]); gf_loader_left(&rest) > 0;) {
+        bool is_change = gf_load_u64(&rest) & GF_EVENT_CHANGED;
+        struct gf_bytes name = gf_load_bytes(&rest);
 
-    (void)gf_load_u64(&loader);
-    return gf_load_bytes(&loader);
+        if (is_change)
+            return name;
+    }
+    return GF_BYTES("");
 }
 
 /* Sinks tell a command's change from an expiry by `x`, and do not look into it. */
@@ -308,7 +313,7 @@ static bool put_step(const struct step *step)
     x.db = parcel.db;
     gf_capture_init(&capture, &cause, &x);
     if (parcel.db == 0)
-        gf_capture_prepare_copy(&capture, parcel.key, first_event_of(step));
+        gf_capture_prepare_copy(&capture, parcel.key, first_change_of(step));
     place = gf_undo_place_of(hold, parcel.db, parcel.key);
     place.pace = gf_hold_pace_init(&pace, hold);
     if (!gf_parcel_find(&place) &&

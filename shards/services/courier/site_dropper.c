@@ -19,17 +19,17 @@
 #define BEGIN_PARTS 15u
 #define END_PARTS 8u
 
-static bool is_needed(const struct gf_worker *worker, uint64_t parts)
+static bool hints_exceed(const struct gf_worker *worker, uint64_t parts)
 {
     const struct gf_destination *site = gf_hints_destination(worker, GF_SITE_INDEX);
 
-    return site && site->version > 1 && gf_survey_site_is_away(worker) &&
+    return site && site->version > 1 &&
            gf_survey_above(worker, gf_survey_limit(worker) / 16 * parts) >> GF_SITE_INDEX;
 }
 
 bool gf_site_dropper_has_work(const struct gf_worker *worker)
 {
-    return is_needed(worker, BEGIN_PARTS);
+    return gf_survey_site_is_away(worker) && hints_exceed(worker, BEGIN_PARTS);
 }
 
 static size_t hint_weigh(const struct gf_pickup *pickup, const struct gf_object *hint)
@@ -96,13 +96,13 @@ void gf_site_dropper_run(struct gf_courier *courier)
                                .partition_keys_max = ROUND_KEYS};
 
     for (bool has_dropped = true;
-         has_dropped && gf_courier_goes_on(courier) && is_needed(courier->worker, END_PARTS);) {
+         has_dropped && gf_courier_goes_on(courier) && hints_exceed(courier->worker, END_PARTS);) {
         pickup.weigh = plain_hint_weigh;
         has_dropped = round_run(&dialog, &pickup);
         if (!has_dropped && !courier->error[0]) {
             gf_courier_sleep(courier, OTHER_CORES_NS);
             pickup.weigh = hint_weigh;
-            has_dropped = is_needed(courier->worker, BEGIN_PARTS) && round_run(&dialog, &pickup);
+            has_dropped = gf_site_dropper_has_work(courier->worker) && round_run(&dialog, &pickup);
         }
         gf_courier_end_round(courier, GF_COURIER_BEHIND);
     }

@@ -5,6 +5,7 @@
 #include "shards/base/stats/bounds.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/services/courier/site_comparison.h"
+#include "shards/storage/hints/linked_key.h"
 
 static struct gf_destination site_in_epoch(const struct gf_destination *old, uint64_t epoch_ms,
                                            enum gf_site_role role)
@@ -18,22 +19,29 @@ static struct gf_destination site_in_epoch(const struct gf_destination *old, uin
     return site;
 }
 
-/* The lowest bit is the side, so that no two sites begin the same epoch. */
 static struct gf_destination site_in_next_epoch(const struct gf_destination *old, uint64_t time_ms,
-                                                enum gf_site_role role)
+                                                enum gf_site_role role, bool is_older)
 {
     uint64_t epoch_ms = gf_greater(time_ms, old->epoch_ms) + 1;
+    uint64_t bits = old->side * GF_EPOCH_SIDE + is_older * GF_EPOCH_OLDER;
 
-    return site_in_epoch(old, epoch_ms + ((epoch_ms ^ old->side) & 1), role);
+    return site_in_epoch(old, epoch_ms + ((bits - epoch_ms) & (GF_EPOCH_SIDE | GF_EPOCH_OLDER)),
+                         role);
+}
+
+static bool epoch_enter(struct gf_site_dialog *dialog, const struct gf_destination *site,
+                        const char *why)
+{
+    gf_log_line(GF_LOG_WARNING, "hints: %s, so this site's keys replace those of the other", why);
+    return gf_site_dialog_amend(dialog, site);
 }
 
 bool gf_site_epoch_begin(struct gf_site_dialog *dialog, uint64_t time_ms, enum gf_site_role role,
                          const char *why)
 {
-    struct gf_destination site = site_in_next_epoch(dialog->site, time_ms, role);
+    struct gf_destination site = site_in_next_epoch(dialog->site, time_ms, role, false);
 
-    gf_log_line(GF_LOG_WARNING, "hints: %s, so this site's keys replace those of the other", why);
-    return gf_site_dialog_amend(dialog, &site);
+    return epoch_enter(dialog, &site, why);
 }
 
 static bool other_rejoin(struct gf_site_dialog *dialog, const struct gf_destination *own)
@@ -71,8 +79,8 @@ bool gf_site_epoch_prefer(struct gf_site_dialog *dialog, const struct gf_site_fa
     if (other->of[GF_FACT_LINK] != 0 && !is_partner(dialog->site, other))
         return gf_courier_fail(dialog->courier, "the other site has another link");
     time_ms = gf_greater(time_ms, other->of[GF_FACT_EPOCH_MS]);
-    site = site_in_next_epoch(dialog->site, time_ms, role);
-    return gf_site_epoch_begin(dialog, time_ms, role, "SITE.PREFER was sent") &&
+    site = site_in_next_epoch(dialog->site, time_ms, role, false);
+    return epoch_enter(dialog, &site, "SITE.PREFER was sent") &&
            (other->of[GF_FACT_LINK] != 0 || other_rejoin(dialog, &site));
 }
 
@@ -111,12 +119,14 @@ bool gf_site_epoch_mend(struct gf_site_dialog *dialog, const struct gf_site_fact
         gf_log_line(GF_LOG_WARNING, "hints: the other site's keys will replace those of this one");
         (void)gf_site_dialog_amend(dialog, &next); /* else the next contact tries again */
     } else if (epoch_ms == site->epoch_ms) {
+        struct gf_destination next = site_in_next_epoch(
+            site, own->of[GF_FACT_SEEN_MS],
+            gf_site_comparison_withholds(other) ? GF_SITE_REPLACES_OWN : GF_SITE_REPLACES_ALL,
+            true);
+
         if (site->version == 1 || other->of[GF_FACT_BEAT] >= own->of[GF_FACT_SEEN])
             return false;
-        (void)gf_site_epoch_begin(dialog, own->of[GF_FACT_SEEN_MS],
-                                  gf_site_comparison_withholds(other) ? GF_SITE_REPLACES_OWN
-                                                                      : GF_SITE_REPLACES_ALL,
-                                  "the other site has gone back to older data");
+        (void)epoch_enter(dialog, &next, "the other site has gone back to older data");
     }
     return true;
 }

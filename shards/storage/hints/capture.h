@@ -47,7 +47,7 @@ void gf_capture_init(struct gf_capture *capture, const struct gf_edit_cause *cau
                      const struct gf_exec *x);
 
 /* gf_capture_prepare - for the keys of x's command. gf_capture_prepare_copy - for a value that a
- * command has changed on another node, with this first event. */
+ * command has changed on another node, with the event of that change. */
 void gf_capture_prepare(struct gf_capture *capture);
 void gf_capture_prepare_copy(struct gf_capture *capture, struct gf_bytes key,
                              struct gf_bytes event);

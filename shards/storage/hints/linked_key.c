@@ -60,6 +60,7 @@ struct gf_site_key *gf_linked_key_open(struct gf_linked_key *linked, struct gf_k
         .site = site->side,
         .version = site->version,
         .yields = site->epoch_ms != 0 ? gf_site_role_yields(site->role) : site->side == 1,
+        .has_gone_back = (site->epoch_ms & GF_EPOCH_OLDER) && gf_site_role_yields(site->role),
         .evicted_stamp = linked->gaps.evicted_stamp,
         .epoch_ms = site->epoch_ms,
         .dropped_stamp = linked->gaps.dropped_stamp,

@@ -7,6 +7,12 @@
 struct gf_destination;
 struct gf_reply;
 
+/* The two lowest bits of gf_destination.epoch_ms. */
+enum gf_epoch_bit {
+    GF_EPOCH_SIDE = 1,  /* that has begun it, so that no two sites begin the same epoch */
+    GF_EPOCH_OLDER = 2, /* the other site has gone back to older data */
+};
+
 struct gf_linked_key {
     struct gf_site_key key; /* first */
     struct gf_key_edit *edit;

@@ -686,6 +686,20 @@ Test(sites, a_few_long_fields_take_several_messages)
     cr_expect_lt(a.message_max, 300000);
 }
 
+Test(sites, a_burst_fits_the_lowest_limit_of_a_message)
+{
+    for (uint32_t i = 0; i < 1000; i++) {
+        static char value[30000];
+        char name[GF_I64_TEXT_MAX];
+        struct gf_bytes words[] = {GF_BYTES("HSET"),       KEY,           gf_bytes_of_u64(name, i),
+                                   {value, sizeof(value)}, GF_BYTES("n"), GF_BYTES("1")};
+
+        cr_assert_eq(site_run_words(&a, words, GF_COUNT(words))[0], ':');
+    }
+    both_answer("HLEN k", ":1001\r\n");
+    cr_expect_lt(a.message_max, 901u << 10);
+}
+
 Test(sites, a_pop_of_all_members_leaves_those_that_it_has_not_seen)
 {
     fill(&a, false, 2000);
