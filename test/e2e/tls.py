@@ -3,6 +3,7 @@
 
 import os
 import random
+import re
 import shutil
 import socket
 import ssl
@@ -366,7 +367,7 @@ class Options(Case):
         self.server = self.enterContext(start_server())
         self.admin, self.port = self.enterContext(self.server.client()), free_port()
         listening = ["ss", "-Hlte", f"sport = {self.server.port}"]
-        sockets = shell(listening)[1]
+        sockets = re.findall(r"ino:\d+", shell(listening)[1])
         self.configure("tls-port", self.port, *(word.removeprefix("--") for word in self.tls.options))
         client = self.connect()
         self.assertRegex(self.admin.call("CONFIG", "SET", "tls-port", self.server.port, "timeout", 0).value,
@@ -377,8 +378,8 @@ class Options(Case):
         self.configure("tls-port", 0, "timeout", 0, "port", self.server.port)
         self.assertEqual(self.connect_plain(self.server.port).call("PING"), PONG)
         self.assertEqual(client.call("PING"), PONG)
-        self.assertIn("ino:", sockets)
-        self.assertEqual(shell(listening)[1], sockets)   # a new socket would reset clients that connect
+        self.assertTrue(sockets)   # a new one would reset clients that connect
+        self.assertEqual(re.findall(r"ino:\d+", shell(listening)[1]), sockets)
 
 
 class Programs(Case):

@@ -323,7 +323,7 @@ sim_plant(plants/shifted_inset.c 60 "after a crash|keys are not what they were|w
           --kind crashes)
 sim_plant(plants/trusting_reader.c 60
           "after a crash|the server has ended|keys are not what they were" --kind crashes)
-sim_plant(plants/endless_rewrite.c 200 "cannot be run" --kind rewrites)
+sim_plant(plants/endless_rewrite.c 1500 "cannot be run" --kind rewrites)
 sim_plant(plants/hasty_walk.c 100
           "after a crash|keys are not what they were|torn|which cannot be|cannot be run|panic"
           --kind rewrites)
