@@ -577,11 +577,16 @@ static uint64_t in_flight_size(const struct gf_worker *worker)
     return size < IN_FLIGHT_SIZE_MAX ? size : IN_FLIGHT_SIZE_MAX;
 }
 
+/* A short round is soon over, and one write beside it can cost it a whole file. */
+static bool is_paced(const struct gf_worker *worker)
+{
+    return has_begun(worker) && !worker->layout.mixes_leaders &&
+           gf_compact_round_size(worker) > 2 * worker->settings.durability_segment_size;
+}
+
 /* Bytes that others may write now: this round needs its room, and when it has ended, and what was
  * before it has gone, the next one does. That one's size is estimated again when this one ends. If
- * it then lacks the least bit of room, it never begins: hence the margin.
- *
- * Clients get the last of the room in step with the round: keeps_pace. */
+ * it then lacks the least bit of room, it never begins: hence the margin. */
 static uint64_t spare_size(const struct gf_worker *worker)
 {
     uint64_t first_mark = worker->compact.first_mark;
@@ -592,8 +597,7 @@ static uint64_t spare_size(const struct gf_worker *worker)
     uint64_t now = gf_compact_need_size(worker);
     uint64_t margin = worker->settings.durability_segment_size + in_flight_size(worker);
 
-    if (has_begun(worker) && !worker->layout.mixes_leaders)
-        margin += size_left(worker) / PACE_PART;
+    margin += is_paced(worker) ? size_left(worker) / PACE_PART : 0;
     return gf_less(gf_compact_share_size(worker), (now > after ? now : after) + margin);
 }
 
@@ -617,8 +621,7 @@ static bool awaits_verdict(const struct gf_worker *worker)
  * which takes the longer the more data there is. */
 static bool keeps_pace(const struct gf_worker *worker)
 {
-    return has_begun(worker) && !worker->layout.mixes_leaders &&
-           lead_size(worker) < worker->compact.paced &&
+    return is_paced(worker) && lead_size(worker) < worker->compact.paced &&
            gf_compact_share_size(worker) >
                gf_compact_need_size(worker) + worker->settings.durability_segment_size / 2;
 }
