@@ -15,6 +15,7 @@ gf_library(modules
   sites/merge.c
   sites/message.c
   sites/order.c
+  sites/overlay.c
   sites/replace.c
   sites/refusal.c
   sites/send.c

@@ -47,10 +47,18 @@ struct gf_site_sum {
     bool has_real;            /* ... if there were any */
 };
 
+/* What this site's unconfirmed sum was when its process started. */
+struct gf_site_start {
+    uint64_t time_ms; /* of that start; 0: the sum has not been unconfirmed across one */
+    int64_t total;
+    struct gf_site_real real;
+};
+
 struct gf_site_cell {
     struct gf_bytes id;
     uint64_t stamp; /* of the base, or of its removal */
     struct gf_site_sum sums[2];
+    struct gf_site_start start;
     bool has_base;
     struct gf_bytes base; /* a view of the value, of a message, or of `text` */
     /* With sums of floats: the text that some site has for just this base and these sums; or NULL.
@@ -171,7 +179,7 @@ bool gf_site_bases_agree(const struct gf_site_cell *a, const struct gf_site_cell
 /* ---- bytes, in the form that gf_loader reads ---- */
 
 void gf_site_put_u64(struct gf_buf *out, uint64_t value);
-/* gf_site_put_numbers - a struct that has only uint64_t. */
+/* gf_site_put_numbers - a struct that has only fields of 64 bits. */
 void gf_site_put_numbers(struct gf_buf *out, const void *numbers, size_t size);
 void gf_site_put_bytes(struct gf_buf *out, struct gf_bytes bytes);
 void gf_site_put_id(struct gf_buf *out, enum gf_site_kind kind, struct gf_bytes name);

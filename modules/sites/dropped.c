@@ -13,6 +13,7 @@ enum item {
     ITEM_CELL,
     ITEM_EXPIRY, /* in the place of its floor */
     ITEM_KIND,   /* plus the enum gf_site_kind of some cell that it has removed */
+    ITEM_PUSH = 32,
 };
 
 static uint64_t item_of(const struct gf_site_key *key, uint32_t item)
@@ -23,6 +24,11 @@ static uint64_t item_of(const struct gf_site_key *key, uint32_t item)
 static uint64_t cell_item_of(const struct gf_site_key *key, struct gf_bytes id)
 {
     return gf_hash64(id.data, id.size, item_of(key, ITEM_CELL));
+}
+
+static uint64_t push_item_of(const struct gf_site_key *key, struct gf_bytes id)
+{
+    return gf_hash64(id.data, id.size, item_of(key, ITEM_PUSH));
 }
 
 /* Ranks and a filter's items only add, so no write beats another. */
@@ -83,7 +89,22 @@ bool gf_site_dropped_has_cell(const struct gf_site_hint *hint, struct gf_bytes i
 {
     return hint->dropped_cells > hint->head.floor && needs_item(id) &&
            (hint->dropped_marks != GF_STAMP_NEVER || !gf_site_kind_is_mark(gf_site_id_kind(id))) &&
-           hint->key->is_dropped(hint->key, cell_item_of(hint->key, id));
+           gf_site_dropped_names(hint->key, id);
+}
+
+bool gf_site_dropped_names(struct gf_site_key *key, struct gf_bytes id)
+{
+    return key->is_dropped(key, cell_item_of(key, id));
+}
+
+bool gf_site_dropped_has_push(struct gf_site_key *key, struct gf_bytes id)
+{
+    return key->is_dropped(key, push_item_of(key, id));
+}
+
+bool gf_site_dropped_has_floor(const struct gf_site_hint *hint, uint64_t stamp)
+{
+    return hint->key->dropped_stamp > stamp && stamp_of(hint, ITEM_FLOOR) != GF_STAMP_NEVER;
 }
 
 bool gf_site_dropped_has_key(const struct gf_site_hint *hint)
@@ -121,13 +142,23 @@ void gf_site_dropped_store_cells(struct gf_site_hint *hint)
     gf_site_hint_flush(hint);
 }
 
+void gf_site_dropped_cover(struct gf_site_hint *hint, uint64_t floor, uint64_t seen)
+{
+    uint64_t before = hint->head.floor;
+
+    floor_revive(hint, floor);
+    if (hint->head.floor != before)
+        hint->head.seen = seen;
+}
+
 void gf_site_dropped_cover_marks(struct gf_site_hint *hint)
 {
-    uint64_t floor = hint->head.floor;
-    bool was_replaced = gf_site_replacement_is_unconfirmed(&hint->head) && !hint->head.covers_marks;
+    const struct gf_site_head *head = &hint->head;
+    uint64_t seen = head->seen;
 
-    floor_revive(hint, hint->dropped_marks);
-    hint->head.covers_marks |= hint->head.floor != floor && !was_replaced;
+    if (seen == GF_STAMP_NEVER && !gf_site_replacement_is_unconfirmed(head))
+        seen = gf_stamp_max(head->floor, GF_STAMP_OLD);
+    gf_site_dropped_cover(hint, hint->dropped_marks, seen);
 }
 
 /* ---- dropping ---- */
@@ -151,7 +182,7 @@ static bool floor_is_unconfirmed(const struct gf_site_hint *hint)
     const struct gf_site_head *head = &hint->head;
     const struct gf_site_cause *cause = &head->cause;
 
-    if (head->covers_marks)
+    if (head->seen != GF_STAMP_NEVER)
         return false;
     if (head->phase == GF_SITE_SEND_FLOOR)
         return cause->expired_ms == 0 || cause->expired_stamp != GF_STAMP_NEVER ||
@@ -169,12 +200,16 @@ static void record_drop(struct drop *drop, struct gf_bytes id)
     drop->has_cells = true;
     drop->has_marks |= gf_site_kind_is_mark(gf_site_id_kind(id));
     gf_site_hint_load(hint, gf_site_find(hint->key, GF_SITE_DATA), id, &cell);
-    if (gf_site_cell_has_sums(&cell)) {
+    /* An echo is no write of this site, and must not become one. */
+    if (gf_site_cell_has_sums(&cell) ||
+        gf_site_cell_own(&cell, hint->key->site) == GF_STAMP_NEVER) {
         gf_site_hint_store(hint, &cell, false);
         return;
     }
     /* A later stamp for a push would undo the other site's pop of that element. */
-    if (needs_item(id) && !(cell.has_base && gf_site_id_kind(id) == GF_SITE_ELEMENT))
+    if (cell.has_base && gf_site_id_kind(id) == GF_SITE_ELEMENT)
+        item_add(drop, push_item_of(hint->key, id));
+    else if (needs_item(id))
         item_add(drop, cell_item_of(hint->key, id));
     drop->removed_kinds |= (uint32_t)!cell.has_base << gf_site_id_kind(id);
     if (gf_site_find(hint->key, GF_SITE_STAMPS))
@@ -242,6 +277,7 @@ static void all_drop(struct drop *drop)
     const struct gf_site_head *head = &drop->hint.head;
 
     drop->has_floor = floor_is_unconfirmed(&drop->hint);
+    drop->has_cells = drop->has_marks = head->seen != 0 && head->phase == GF_SITE_SEND_FLOOR;
     if (drop->has_floor)
         item_add(drop, item_of(key, ITEM_FLOOR));
     else

@@ -17,6 +17,14 @@ void gf_site_dropped_revive(struct gf_site_hint *hint);
 /* gf_site_dropped_has_cell - for a cell without a record. */
 bool gf_site_dropped_has_cell(const struct gf_site_hint *hint, struct gf_bytes id);
 
+/* gf_site_dropped_names - the filter has this cell. For an element, that is its removal.
+ * gf_site_dropped_has_push - it has a write of this element. Both need a filter. */
+bool gf_site_dropped_names(struct gf_site_key *key, struct gf_bytes id);
+bool gf_site_dropped_has_push(struct gf_site_key *key, struct gf_bytes id);
+
+/* gf_site_dropped_has_floor - a replacement of the key was dropped, and counts as after `stamp`. */
+bool gf_site_dropped_has_floor(const struct gf_site_hint *hint, uint64_t stamp);
+
 /* gf_site_dropped_has_key - some write to it was dropped. */
 bool gf_site_dropped_has_key(const struct gf_site_hint *hint);
 
@@ -32,5 +40,8 @@ bool gf_site_dropped_has_other_kind(const struct gf_site_hint *hint, enum gf_sit
 void gf_site_dropped_store_cells(struct gf_site_hint *hint);
 
 /* gf_site_dropped_cover_marks - nothing can list dropped marks, so they go with the whole value,
- * under a floor. That erases the other site's older marks. */
+ * under a floor. The other site lays its own over it (overlay.h). */
 void gf_site_dropped_cover_marks(struct gf_site_hint *hint);
+
+/* gf_site_dropped_cover - sends the value under this floor, with that gf_site_head.seen. */
+void gf_site_dropped_cover(struct gf_site_hint *hint, uint64_t floor, uint64_t seen);

@@ -141,30 +141,44 @@ static void record_load(const struct gf_dict_entry *entry, struct gf_site_cell *
         gf_site_load_reals(&loader, cell);
         cell->echo = gf_load_u64(&loader);
     }
+    if (gf_loader_left(&loader) > 0)
+        gf_site_load_numbers(&loader, &cell->start, sizeof(cell->start));
 }
 
-/* A site with older data has gone on counting before it has heard of the epoch. If it had nothing
- * unconfirmed at the epoch's start, the confirmed record tells by how much: that is a new sum. */
-static void sum_renew(const struct gf_site_hint *hint, struct gf_site_cell *cell)
+/* What the sum was before this site went back to older data. If nothing was unconfirmed at the
+ * epoch's start, the confirmed record tells; otherwise, its first increment since has noted it. */
+static bool sum_before_epoch(const struct gf_site_hint *hint, const struct gf_site_cell *cell,
+                             struct gf_site_start *ret_start)
 {
     struct gf_site_key *key = hint->key;
-    struct gf_site_sum *sum = &cell->sums[key->site];
     struct gf_site_cell confirmed = {0};
-    const struct gf_site_sum *old = &confirmed.sums[key->site];
-    uint64_t epoch = gf_stamp_at(key->epoch_ms);
+    const struct gf_site_sum *sum = &cell->sums[key->site], *old = &confirmed.sums[key->site];
     struct gf_dict_entry entry;
 
-    if (sum->born >= epoch || sum->stamp < epoch || hint->head.since_ms < key->epoch_ms ||
-        !field_find(key, GF_SITE_STAMPS, cell->id, &entry))
-        return;
+    *ret_start = cell->start;
+    if (hint->head.since_ms < key->epoch_ms || !field_find(key, GF_SITE_STAMPS, cell->id, &entry))
+        return cell->start.time_ms >= key->epoch_ms;
     record_load(&entry, &confirmed);
-    if (old->born != sum->born || old->stamp == sum->stamp ||
-        !gf_site_sum_fits(sum->total - old->total) ||
-        !isfinite(gf_site_real_subtract(sum->real, old->real).high))
+    *ret_start = (struct gf_site_start){.total = old->total, .real = old->real};
+    return old->born == sum->born && old->stamp != sum->stamp;
+}
+
+/* A site with older data has gone on counting before it has heard of the epoch. What it has added
+ * is a new sum. */
+static void sum_renew(const struct gf_site_hint *hint, struct gf_site_cell *cell)
+{
+    struct gf_site_sum *sum = &cell->sums[hint->key->site];
+    uint64_t epoch = gf_stamp_at(hint->key->epoch_ms);
+    struct gf_site_start old;
+
+    if (sum->born >= epoch || sum->stamp < epoch || !sum_before_epoch(hint, cell, &old) ||
+        !gf_site_sum_fits(sum->total - old.total) ||
+        !isfinite(gf_site_real_subtract(sum->real, old.real).high))
         return;
     sum->born = sum->stamp;
-    sum->total -= old->total;
-    sum->real = gf_site_real_subtract(sum->real, old->real);
+    sum->total -= old.total;
+    sum->real = gf_site_real_subtract(sum->real, old.real);
+    cell->start = (struct gf_site_start){0};
 }
 
 static void record_parse(const struct gf_site_hint *hint, const struct gf_dict_entry *entry,
@@ -319,6 +333,7 @@ void gf_site_hint_store(struct gf_site_hint *hint, const struct gf_site_cell *ce
 {
     uint64_t implied =
         cell->has_base ? gf_stamp_max(hint->head.floor, GF_STAMP_OLD) : GF_STAMP_NEVER;
+    bool has_start = is_unconfirmed && cell->start.time_ms != 0;
     struct gf_site_batch *batch = &hint->expiring;
     size_t offset;
 
@@ -333,10 +348,12 @@ void gf_site_hint_store(struct gf_site_hint *hint, const struct gf_site_cell *ce
     batch_add(batch, cell->id);
     offset = batch_begin_word(batch);
     gf_site_put_stamps(&batch->words, cell);
-    if (gf_site_cell_is_real(cell) || (is_unconfirmed && cell->echo != 0)) {
+    if (gf_site_cell_is_real(cell) || has_start || (is_unconfirmed && cell->echo != 0)) {
         gf_site_put_reals(&batch->words, cell);
         gf_site_put_u64(&batch->words, is_unconfirmed ? cell->echo : 0);
     }
+    if (has_start)
+        gf_site_put_numbers(&batch->words, &cell->start, sizeof(cell->start));
     batch_end_word(batch, offset);
 }
 
@@ -453,7 +470,7 @@ void gf_site_hint_set_floor(struct gf_site_hint *hint, uint64_t floor)
 
     GF_ASSERT(floor > head->floor);
     head->floor = floor;
-    head->covers_marks = false;
+    head->seen = GF_STAMP_NEVER;
     head->tail_start = 0;
     head->top = gf_stamp_max(head->top, floor);
     head->cause = (struct gf_site_cause){.deleted_stamp = head->cause.deleted_stamp};

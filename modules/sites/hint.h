@@ -3,7 +3,8 @@
  * Both hashes have the same fields, and one in GF_SITE_UNCONFIRMED hides its namesake:
  *
  *   the empty name   the *head*: a version, then the numbers of struct gf_site_head, as LEB128
- *   a cell's id      its *record*: gf_site_put_stamps; then perhaps gf_site_put_reals, and its echo
+ *   a cell's id      its *record*: gf_site_put_stamps; then perhaps gf_site_put_reals and its echo;
+ *                    then perhaps the numbers of struct gf_site_start
  *
  * In GF_SITE_STAMPS a field expires GF_SITE_KEEP_MS after it was written, unless it has sums or is
  * the head of a key with a draft.
@@ -60,7 +61,9 @@ struct gf_site_head {
     uint64_t round_sequence;
     uint64_t renewed_step; /* the other site has dropped what was sent before this step */
     uint64_t is_dropped;   /* 1: what was unconfirmed is in the filter now (dropped.h) */
-    uint64_t covers_marks; /* 1: the floor is no write, but only carries dropped marks */
+    /* Not 0: the floor is no write, but only carries dropped marks. The value has those that the
+     * other site has dropped up to this stamp. */
+    uint64_t seen;
     uint64_t tail_start; /* the floor is an APPEND to so many bytes that were confirmed (tail.h) */
 };
 

@@ -41,12 +41,14 @@ static void setbit_prepare(struct gf_site_key *key, struct gf_site_write *write)
         write->marks = GF_SITE_BIT;
 }
 
-/* A type is i or u and a width. An offset with # counts in widths. */
+/* A type is i or u and a width. An offset with # counts in widths. An empty id begins a new stamp,
+ * by which the sender knows a field's bits. */
 static bool field_list(struct gf_site_write *write, struct gf_bytes type, struct gf_bytes offset)
 {
     bool is_scaled = gf_text_take(&offset, "#");
     int64_t width, first;
 
+    gf_site_put_bytes(&write->cells, GF_BYTES(""));
     return type.size > 1 && gf_bytes_parse_i64(gf_text_skip(type, 1), &width) && width > 0 &&
            width <= 64 && gf_bytes_parse_i64(offset, &first) &&
            !__builtin_mul_overflow(first, is_scaled ? width : 1, &first) &&
@@ -259,8 +261,14 @@ bool gf_site_marks_stamp(struct gf_site_hint *hint, const struct gf_site_write *
         gf_site_hint_takes_marks(hint, write->marks) && marks_list(hint, write, stamp, &ids);
 
     for (struct gf_loader rest = gf_site_loader(gf_site_bytes(&ids));
-         is_told && gf_loader_left(&rest) > 0;)
-        gf_site_hint_stamp_cell(hint, gf_load_bytes(&rest), hint->head.top);
+         is_told && gf_loader_left(&rest) > 0;) {
+        struct gf_bytes id = gf_load_bytes(&rest);
+
+        if (id.size == 0)
+            (void)gf_site_hint_stamp(hint, 0);
+        else
+            gf_site_hint_stamp_cell(hint, id, hint->head.top);
+    }
     hint->head.marks = write->marks;
     gf_buf_deinit(&ids);
     return is_told;

@@ -5,6 +5,7 @@
 #include "modules/sites/dropped.h"
 #include "modules/sites/marks.h"
 #include "modules/sites/order.h"
+#include "modules/sites/overlay.h"
 #include "modules/sites/tail.h"
 
 /* Two versions of a cell, and what they become. */
@@ -383,6 +384,7 @@ struct gf_site_merged gf_site_merge(struct gf_site_key *key, struct gf_bytes mes
     gf_buf_deinit(&merge.joined);
     survivors_merge(&merge);
     gf_site_replace_delete(&merge);
+    gf_site_overlay_apply(&merge);
     gf_site_deadline_apply(&merge.hint, &merge.message);
     if (merge.result.lost_count == 0 && write_is_too_late(&merge))
         merge.result.lost_count = 1;

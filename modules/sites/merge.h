@@ -1,10 +1,16 @@
-/* One message on its way into a key: what merge.c and replace.c share. */
+/* One message on its way into a key: what the receiver's files share. */
 #pragma once
 
 #include "modules/sites/message.h"
 #include "modules/sites/sites.h"
 
 #define GF_SITE_NO_ROOM "this site cannot store the value"
+
+/* See overlay.h. */
+struct gf_site_overlay {
+    enum gf_site_kind kind; /* of the marks; GF_SITE_NONE: there is nothing to lay */
+    struct gf_buf kept;     /* of this site's value; owned */
+};
 
 struct gf_site_merge {
     struct gf_site_key *key;
@@ -17,7 +23,8 @@ struct gf_site_merge {
      * as in a message. They are merged after the message's own. */
     struct gf_buf survivors;
     struct gf_buf joined; /* see tail.h */
-    uint64_t last_write;  /* the latest stamp of what arrives, or is unconfirmed here */
+    struct gf_site_overlay overlay;
+    uint64_t last_write; /* the latest stamp of what arrives, or is unconfirmed here */
     struct gf_site_merged result;
 };
 

@@ -36,8 +36,11 @@ size_t gf_site_message_begin(struct gf_buf *out, struct gf_site_hint *hint)
                              ? GF_STAMP_NEVER
                              : gf_stamp_max(head->floor, GF_STAMP_OLD));
     gf_site_put_u64(out, !head->sends_deadline && !gf_site_find_key(hint->key, GF_SITE_DATA));
-    if (head->phase == GF_SITE_SEND_FLOOR)
+    if (head->phase == GF_SITE_SEND_FLOOR) {
+        gf_site_put_u64(out, head->seen);
+        gf_site_put_u64(out, hint->key->dropped_stamp);
         gf_site_put_u64(out, known.size);
+    }
     if (known.size > 0)
         gf_site_put_u64(out, gf_hash64(known.data, known.size, 0));
     return part_at;
@@ -174,7 +177,12 @@ static void front_load(struct gf_loader *loader, uint8_t sender, struct gf_site_
         message->part = gf_site_load_up_to(loader, GF_SITE_PART_END);
         message->part_floor = gf_load_u64(loader);
         message->is_deadline_over = gf_site_load_up_to(loader, 1);
-        message->known_size = message->floor != GF_STAMP_NEVER ? gf_load_u64(loader) : 0;
+    }
+    message->seen = message->floor;
+    if (message->version > 1 && message->floor != GF_STAMP_NEVER) {
+        message->seen = gf_load_u64(loader) ?: message->floor;
+        message->dropped = gf_load_u64(loader);
+        message->known_size = gf_load_u64(loader);
         message->known_hash = message->known_size > 0 ? gf_load_u64(loader) : 0;
     }
 }

@@ -4,6 +4,7 @@
  *   the deadline in ms, its stamp
  *   the floor, or 0; with a floor, the three numbers of struct gf_site_cause
  * + enum gf_site_part, and the floor of that value; 1 if the deadline is over and done with
+ * + with a floor, `seen` or 0, and `dropped` of struct gf_site_message
  * + with a floor, how many bytes of a string are left out (tail.h); and if any, their hash
  *   to the end, cells:  id, stamp, two sums, + their floats, 1 and the base or 0
  *                       + behind the base of a whole value, the payload of its positions, or
@@ -35,6 +36,8 @@ struct gf_site_message {
     bool is_deadline_over; /* its value is gone, and the receiver has had it */
     uint64_t floor;
     struct gf_site_cause cause;
+    uint64_t seen;       /* the value has the receiver's marks up to then, or has erased them */
+    uint64_t dropped;    /* it has all that the sender has dropped up to then */
     uint64_t part;       /* enum gf_site_part */
     uint64_t part_floor; /* the sender's; GF_STAMP_OLD if it has none */
     uint64_t top;        /* the highest of its stamps */

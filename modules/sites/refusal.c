@@ -8,6 +8,7 @@
 #include "modules/lists/lists.h"
 #include "modules/sites/effect.h"
 #include "modules/sites/hint.h"
+#include "modules/sites/marks.h"
 #include "protocol/rdb/format.h"
 
 #define STREAM "two sites cannot merge a stream"
@@ -16,6 +17,8 @@
 #define FLUSH "two sites cannot merge a flush or swap of a database: unlink them first"
 #define CHUNKS "two sites cannot merge a Bloom filter that is loaded in chunks: use RESTORE"
 #define LARGE "a value of this type goes to the other site whole, and must not exceed 1 MiB"
+#define LAYER                                                                                      \
+    "two sites cannot merge a Bloom filter that may grow past 32 MB: use a lower EXPANSION"
 #define SUM "the increments of one site must add up to at most 61 bits: set the counter anew"
 #define EDGE "increment or decrement would overflow, if the other site made the same"
 #define MANY "two sites cannot merge SPOP with a count on more than 1024 members: pop one at a time"
@@ -23,9 +26,12 @@
     "this condition could hold at both sites at once: link them with ALLOW-RACES to accept that"
 #define POP "both sites could hand out the same element: link them with ALLOW-RACES to accept that"
 
-#define OPTIONS_MAX 16         /* words after the pairs of MSETEX */
-#define MSET_WORDS 192         /* of JSON.MSET, searched before each key for the same key */
-#define FILTER_ERROR_RATE 0.01 /* BF.INSERT's default */
+#define OPTIONS_MAX 16 /* words after the pairs of MSETEX */
+#define MSET_WORDS 192 /* of JSON.MSET, searched before each key for the same key */
+/* The defaults of BF.INSERT: */
+#define FILTER_ERROR_RATE 0.01
+#define FILTER_CAPACITY 100
+#define FILTER_EXPANSION 2
 
 struct rule {
     const char *name;
@@ -164,22 +170,75 @@ static bool write_grows_whole(const struct gf_site_write *write)
            gf_site_write_is_in(write, "module");
 }
 
-/* A Bloom filter has -ln(rate) / ln(2)^2 bits for each item, and a scaling one halves its rate. */
+/* A Bloom filter has -ln(rate) / ln(2)^2 bits for each item. */
+static double layer_size(double capacity, double error_rate)
+{
+    return capacity * -log(error_rate) / (M_LN2 * M_LN2) / 8;
+}
+
+/* The last layer of a filter. A scaling one halves its rate with each. */
+struct growth {
+    double capacity, error_rate, expansion, room;
+};
+
+/* One write can take a filter far past its limit, but no mark makes a huge layer. */
+static const char *layers_refusal(struct growth it, uint32_t items_count)
+{
+    double size = GF_SITE_WHOLE_SIZE_MAX;
+
+    while (it.expansion > 0 && it.capacity > 0 && it.room < items_count) {
+        it.capacity *= it.expansion;
+        it.error_rate /= 2;
+        it.room += it.capacity;
+        size += layer_size(it.capacity, it.error_rate);
+    }
+    return size > GF_SITE_FILTER_SIZE_MAX / 2.0 ? LAYER : NULL;
+}
+
+static const char *filter_refusal(struct gf_site_key *key, struct growth made, uint32_t items_count)
+{
+    const struct gf_object *object = key ? gf_site_find_key(key, GF_SITE_DATA) : NULL;
+    const struct gf_bloom *bloom =
+        object && !gf_object_is_stub(object) ? gf_site_filter_of(object) : NULL;
+    const struct gf_bloom_shape *last = bloom ? &bloom->layers[bloom->head.layers - 1].shape : NULL;
+
+    if (!bloom)
+        return layers_refusal(made, items_count);
+    if (bloom->head.options & GF_BLOOM_NONSCALING)
+        return NULL;
+    return layers_refusal((struct growth){(double)last->capacity, last->error_rate,
+                                          bloom->head.expansion, (double)gf_bloom_room(bloom)},
+                          items_count);
+}
+
+static const char *check_items(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    return filter_refusal(key, (struct growth){0}, write->count - 2);
+}
+
 static const char *check_filter(struct gf_site_key *key, const struct gf_site_write *write)
 {
     struct gf_site_write options = *write;
+    struct growth made = {.error_rate = FILTER_ERROR_RATE};
     uint32_t rate_at = 2, capacity_at = 3;
-    double rate = FILTER_ERROR_RATE, bits;
 
-    (void)key;
     if (strcmp(write->row->name, "BF.INSERT") == 0) {
         options.count = gf_site_word_find(write, 2, "ITEMS");
         rate_at = gf_site_word_find(&options, 2, "ERROR") + 1;
         capacity_at = gf_site_word_find(&options, 2, "CAPACITY") + 1;
     }
-    (void)gf_bytes_parse_double(gf_site_word(&options, rate_at), &rate);
-    bits = (double)gf_site_word_number(&options, capacity_at, 0) * -log(rate / 2) / (M_LN2 * M_LN2);
-    return rate > 0 && bits / 8 > GF_SITE_WHOLE_SIZE_MAX ? LARGE : NULL;
+    (void)gf_bytes_parse_double(gf_site_word(&options, rate_at), &made.error_rate);
+    if (!(made.error_rate > 0))
+        return NULL;
+    made.error_rate /= 2;
+    made.capacity = made.room = (double)gf_site_word_number(&options, capacity_at, FILTER_CAPACITY);
+    made.expansion = (double)gf_site_word_number(
+        &options, gf_site_word_find(&options, 2, "EXPANSION") + 1, FILTER_EXPANSION);
+    if (layer_size(made.capacity, made.error_rate) > GF_SITE_WHOLE_SIZE_MAX)
+        return LARGE;
+    return options.count < write->count
+               ? filter_refusal(key, made, write->count - options.count - 1)
+               : NULL;
 }
 
 /* ---- options ---- */
@@ -339,8 +398,10 @@ static const char *check_sum(struct gf_site_key *key, const struct gf_site_write
 
 /* Sorted by name. Blocking writes need no row: they all count as pops. */
 static const struct rule rules[] = {
+    {.name = "BF.ADD", .check = check_items},
     {.name = "BF.INSERT", .check = check_filter},
     {.name = "BF.LOADCHUNK", .refusal = CHUNKS},
+    {.name = "BF.MADD", .check = check_items},
     {.name = "BF.RESERVE", .check = check_filter},
     {.name = "COPY", .race = CONDITION, .also_races = copy_lacks_replace},
     {.name = "DECR", .check = check_sum},

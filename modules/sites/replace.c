@@ -10,6 +10,7 @@
 #include "modules/sites/merge.h"
 
 #include "modules/sites/dropped.h"
+#include "modules/sites/overlay.h"
 
 void gf_site_replace_delete(struct gf_site_merge *merge)
 {
@@ -64,7 +65,7 @@ static void dropped_removal_store(struct gf_site_merge *merge, struct gf_bytes i
 
 /* Dropped cells survive like any others. The value tells which are there, and the message and
  * the draft which removals matter. */
-static void dropped_store(struct gf_site_merge *merge)
+static void dropped_store(struct gf_site_merge *merge, bool only_marks)
 {
     struct gf_site_walk draft = {.key = merge->key, .db = GF_SITE_DRAFT};
     struct gf_loader cells = merge->message.cells;
@@ -74,7 +75,10 @@ static void dropped_store(struct gf_site_merge *merge)
         dropped_removal_store(merge, theirs.id);
     for (struct gf_bytes id; gf_site_walk_next(&draft, &id);)
         dropped_removal_store(merge, id);
-    gf_site_dropped_store_cells(&merge->hint);
+    if (only_marks)
+        gf_site_hint_flush(&merge->hint);
+    else
+        gf_site_dropped_store_cells(&merge->hint);
 }
 
 static void value_erase(struct gf_site_merge *merge, uint64_t floor, bool only_marks)
@@ -82,8 +86,8 @@ static void value_erase(struct gf_site_merge *merge, uint64_t floor, bool only_m
     struct gf_site_hint *hint = &merge->hint;
 
     gf_site_hint_flush(hint);
-    if (hint->dropped_cells > floor && !only_marks)
-        dropped_store(merge);
+    if (hint->dropped_cells > floor)
+        dropped_store(merge, only_marks);
     if (hint->head.top >= floor) {
         records_sift(merge, GF_SITE_UNCONFIRMED, floor, only_marks);
         records_sift(merge, GF_SITE_STAMPS, floor, only_marks);
@@ -163,15 +167,29 @@ static bool value_is_renewed(struct gf_site_merge *merge)
            head->deadline_stamp >= cause->expired_stamp && head->floor >= cause->deleted_stamp;
 }
 
+/* What this site has dropped meets a floor. One that only carries marks erases none of it. */
+static void dropped_defend(struct gf_site_merge *merge)
+{
+    const struct gf_site_message *message = &merge->message;
+    struct gf_site_hint *hint = &merge->hint;
+    bool has_marks = hint->dropped_marks > (hint->head.seen ? GF_STAMP_NEVER : hint->head.floor);
+
+    if (message->seen < message->floor && gf_site_dropped_has_floor(hint, message->seen))
+        gf_site_dropped_cover(hint, gf_stamp_after(message->floor, merge->key->site), 0);
+    else if (has_marks && !gf_site_overlay_prepare(merge) && message->floor < hint->dropped_marks)
+        gf_site_dropped_cover_marks(hint);
+}
+
 static void floor_merge(struct gf_site_merge *merge)
 {
     struct gf_site_head *head = &merge->hint.head;
     uint64_t floor = merge->message.floor;
-    bool is_conflict =
-        gf_site_replacement_is_unconfirmed(head) && merge->message.cause.expired_ms == 0;
+    bool is_conflict = gf_site_replacement_is_unconfirmed(head) &&
+                       merge->message.cause.expired_ms == 0 &&
+                       (head->seen == GF_STAMP_NEVER || floor > head->floor);
 
-    if (floor > head->floor && floor < merge->hint.dropped_marks)
-        gf_site_dropped_cover_marks(&merge->hint);
+    if (floor > head->floor && floor >= head->draft_floor)
+        dropped_defend(merge);
     if (floor > head->cause.deleted_stamp)
         head->cause.deleted_stamp = GF_STAMP_NEVER;
     if (floor > head->floor && floor >= head->draft_floor && value_is_renewed(merge)) {
@@ -180,7 +198,7 @@ static void floor_merge(struct gf_site_merge *merge)
         head->renewed_step = head->step;
         return;
     }
-    merge->result.lost_count += is_conflict;
+    merge->result.lost_count += is_conflict && merge->overlay.kind == GF_SITE_NONE;
     if (floor <= head->floor || floor < head->draft_floor)
         return;
     if (merge->message.part == GF_SITE_PART_FIRST)

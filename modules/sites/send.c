@@ -19,6 +19,8 @@
 #define LIST_CELLS 16384u /* so many changes of a list arrive at once, and so in their order */
 #define CLASS_CURSOR (UINT64_C(1) << 62) /* plus a class; no cursor of a dict has this bit */
 #define CLASSES 256u
+#define FIELD_BITS 64
+#define BIT_SIZE 32u /* more than a bit takes in a message */
 
 struct receipt {
     uint64_t zero; /* version 1 had the time here, so it takes this receipt for too old */
@@ -43,6 +45,7 @@ struct part {
     uint64_t version;
     bool has_value;         /* the message has all live cells but the marks */
     struct gf_buf recorded; /* ids for the receipt */
+    bool has_runs;          /* it has only some of the bits that wait, so it takes them in runs */
 };
 
 /* The cells of a value that has just expired would look like removed ones. */
@@ -75,6 +78,48 @@ static void part_add(struct part *part, enum gf_site_db db, struct gf_bytes id)
         gf_site_put_bytes(&part->recorded, id);
 }
 
+/* ---- runs: bits side by side with one stamp: a field of BITFIELD, or some bytes ---- */
+
+struct __attribute__((packed)) bit_id {
+    uint8_t kind;
+    uint32_t offset;
+};
+
+/* Of an unconfirmed bit; or GF_STAMP_NEVER. */
+static uint64_t bit_stamp(struct part *part, int64_t offset)
+{
+    const struct bit_id id = {GF_SITE_BIT, (uint32_t)offset};
+    struct gf_site_cell cell;
+
+    gf_site_hint_find(&part->hint, (struct gf_bytes){(const char *)&id, sizeof(id)}, false, &cell);
+    return offset == id.offset && cell.is_unconfirmed && !cell.is_dropped ? cell.stamp
+                                                                          : GF_STAMP_NEVER;
+}
+
+static void run_add(struct part *part, struct gf_bytes member)
+{
+    struct bit_id id;
+    int64_t byte, begin, end; /* offsets of bits */
+    uint64_t stamp;
+
+    memcpy(&id, member.data, sizeof(id));
+    byte = id.offset / 8 * INT64_C(8);
+    stamp = bit_stamp(part, id.offset);
+    begin = id.offset;
+    end = begin + 1;
+    while (stamp != GF_STAMP_NEVER && begin > byte - FIELD_BITS &&
+           bit_stamp(part, begin - 1) == stamp)
+        begin--;
+    while (stamp != GF_STAMP_NEVER && end < byte + 8 + FIELD_BITS && bit_stamp(part, end) == stamp)
+        end++;
+    for (int64_t offset = begin; offset < end; offset++) {
+        id.offset = (uint32_t)offset;
+        part_add(part, GF_SITE_UNCONFIRMED, (struct gf_bytes){(const char *)&id, sizeof(id)});
+    }
+}
+
+/* ---- parts ---- */
+
 static int id_compare(const void *first, const void *second)
 {
     struct gf_bytes a = *(const struct gf_bytes *)first, b = *(const struct gf_bytes *)second;
@@ -105,8 +150,12 @@ static void part_add_all(struct part *part, enum gf_site_db db, const struct gf_
     ids = (struct gf_bytes *)(void *)all.data;
     if (count > 1 && part->hint.head.marks == GF_SITE_ELEMENT)
         qsort(ids, count, sizeof(*ids), id_compare);
-    for (size_t i = 0; i < count; i++)
-        part_add(part, db, ids[i]);
+    for (size_t i = 0; i < count; i++) {
+        if (part->has_runs && gf_site_id_kind(ids[i]) == GF_SITE_BIT)
+            run_add(part, ids[i]);
+        else
+            part_add(part, db, ids[i]);
+    }
     gf_buf_deinit(&all);
 }
 
@@ -154,6 +203,7 @@ static uint64_t part_fill(struct part *part, enum gf_site_db db, uint64_t cursor
     const uint64_t from = cursor;
     struct gf_buf ids = {0};
 
+    part->has_runs = is_burst && (cursor != 0 || gf_site_count(object) > BURST_SIZE / BIT_SIZE);
     do {
         size_t size = part->message->size, recorded_size = part->recorded.size;
         uint64_t before = cursor;

@@ -27,6 +27,7 @@ struct gf_site_key {
     struct gf_bytes name;   /* must not point into a keyspace */
     uint64_t hash;          /* gf_keyspace_hash of the name */
     uint64_t now_ms;        /* also the clock of `run` */
+    uint64_t started_ms;    /* of this process */
     uint64_t sequence;      /* any number; see gf_site_unconfirmed_since */
     uint8_t site;           /* 0 or 1 */
     uint8_t version;        /* that all nodes of both sites are known to understand */

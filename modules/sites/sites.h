@@ -150,8 +150,8 @@ struct gf_site_since {
  */
 struct gf_site_since gf_site_unconfirmed_since(const struct gf_object *hint);
 
-/* gf_site_unconfirmed_has_marks - for the same object. If both sites drop such a hint of one key,
- * one loses its changes. */
+/* gf_site_unconfirmed_has_marks - for the same object. Dropping such a hint costs a transfer of the
+ * whole value. */
 bool gf_site_unconfirmed_has_marks(const struct gf_object *hint);
 
 /* gf_site_read - appends the next message and its receipt. Runs nothing, so it gives the same part

@@ -128,6 +128,21 @@ void gf_site_write_deinit(struct gf_site_write *write)
     gf_buf_deinit(&write->cells);
 }
 
+/* The process may have started from older data. See sum_renew. */
+static void sum_find(struct gf_site_hint *hint, const struct gf_site_write *write,
+                     struct gf_site_cell *ret_cell)
+{
+    const struct gf_site_sum *sum = &ret_cell->sums[hint->key->site];
+    uint64_t started_ms = hint->key->started_ms;
+
+    gf_site_hint_find(hint, first_id(write), write->has_number, ret_cell);
+    if (sum->stamp == GF_STAMP_NEVER)
+        ret_cell->start = (struct gf_site_start){0};
+    else if (hint->head.since_ms != 0 && ret_cell->start.time_ms < started_ms &&
+             sum->stamp < gf_stamp_at(started_ms))
+        ret_cell->start = (struct gf_site_start){started_ms, sum->total, sum->real};
+}
+
 static void sum_store(struct gf_site_hint *hint, struct gf_site_cell *cell, uint64_t stamp)
 {
     struct gf_site_sum *sum = &cell->sums[hint->key->site];
@@ -145,7 +160,7 @@ static bool sum_stamp(struct gf_site_hint *hint, const struct gf_site_write *wri
     struct gf_site_sum *sum = &cell.sums[hint->key->site];
     int64_t number, amount;
 
-    gf_site_hint_find(hint, first_id(write), write->has_number, &cell);
+    sum_find(hint, write, &cell);
     if (!counter_get(hint->key, cell.id, &number) ||
         __builtin_sub_overflow(number, write->number, &amount) ||
         __builtin_add_overflow(sum->total, amount, &sum->total) || !gf_site_sum_fits(sum->total))
@@ -162,7 +177,7 @@ static bool real_stamp(struct gf_site_hint *hint, const struct gf_site_write *wr
     struct gf_site_real before = {.high = write->real}, after = {0};
     bool is_present;
 
-    gf_site_hint_find(hint, first_id(write), write->has_number, &cell);
+    sum_find(hint, write, &cell);
     after.high = real_get(hint->key, cell.id, &is_present);
     sum->real = gf_site_real_add(sum->real, gf_site_real_subtract(after, before));
     sum->has_real = true;

@@ -56,6 +56,7 @@ struct gf_site_key *gf_linked_key_open(struct gf_linked_key *linked, struct gf_k
         .name = edit->key,
         .hash = edit->hash,
         .now_ms = edit->cause.now_ms,
+        .started_ms = worker->server->started_ms,
         .sequence = gf_survey_sequence(worker),
         .site = site->side,
         .version = site->version,

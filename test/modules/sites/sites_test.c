@@ -719,12 +719,14 @@ Test(sites, a_member_that_is_moved_beats_its_earlier_removal)
     both_answer("SMEMBERS k", "*1\r\n$1\r\nm\r\n");
 }
 
-Test(sites, a_huge_layer_of_a_filter_is_sent)
+Test(sites, a_huge_layer_of_a_filter_is_refused)
 {
     given("BF.RESERVE k 0.000000001 400 EXPANSION 32768");
-    for (uint32_t i = 0; i < 401; i++)
+    for (uint32_t i = 0; i < 400; i++)
         cr_assert_eq(site_run(&a, "BF.ADD k %u", i)[0], ':');
-    both_answer("BF.CARD k", ":401\r\n");
+    cr_expect(strstr(site_run(&a, "BF.ADD k more"), "32 MB"));
+    cr_expect(strstr(site_run(&a, "BF.INSERT k ITEMS more"), "32 MB"));
+    both_answer("BF.CARD k", ":400\r\n");
 }
 
 Test(sites, a_float_is_added_to_a_long_number)
@@ -763,4 +765,18 @@ Test(sites, changes_beside_a_draft_are_dropped_and_survive_it)
     cr_expect_null(gf_site_find(site_key(&a, KEY), GF_SITE_UNCONFIRMED));
     cr_expect_not_null(gf_site_find(site_key(&a, KEY), GF_SITE_DRAFT));
     both_answer("SMISMEMBER k 7 8 old new", "*4\r\n:0\r\n:1\r\n:0\r\n:1\r\n");
+}
+
+Test(sites, no_field_is_torn_when_many_bits_wait)
+{
+    for (uint32_t i = 0; i < 2000; i++)
+        cr_assert_eq(site_run(&a, "BITFIELD k SET i64 #%u -1", i)[0], '*');
+    while (site_send(&a, &b)) {
+        for (uint32_t i = 0; i < 2000; i++) {
+            const char *reply = site_run(&b, "BITFIELD_RO k GET i64 #%u", i);
+
+            cr_assert(strstr(reply, ":0\r") || strstr(reply, ":-1\r"), "%s", reply);
+        }
+    }
+    both_answer("BITCOUNT k", ":128000\r\n");
 }

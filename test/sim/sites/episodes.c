@@ -98,6 +98,25 @@ static int64_t number_ask(struct site_fixture *site, const char *line)
     return strtoll(exec_run(&site->exec, line) + 1, NULL, 10);
 }
 
+/* The filter gets several layers. */
+static void write_items(struct sites_run *run, uint8_t site)
+{
+    (void)play(run, site, "BF.INSERT g ERROR 0.0000001 CAPACITY 20 ITEMS ! !");
+}
+
+static bool filter_has_all(struct sites_run *run)
+{
+    bool has_all = true;
+
+    for (uint32_t i = 0; i < run->serial && has_all; i++) {
+        char line[40];
+
+        (void)snprintf(line, sizeof(line), "BF.EXISTS g %u", i);
+        has_all = number_ask(&run->sites[0], line) == 1;
+    }
+    return has_all;
+}
+
 /* `alone` has a set of the elements that were pushed, and not popped. */
 static void write_queue(struct sites_run *run, uint8_t site)
 {
@@ -353,11 +372,15 @@ const struct sites_episode sites_episodes[] = {
     {.name = "dropped-additions",
      .write = write_additions,
      .is_exact = true,
-     .upsets = SITES_FIRST_DROPS},
+     .upsets = SITES_FIRST_DROPS | SITES_SECOND_DROPS},
+    {.name = "dropped-filter",
+     .write = write_items,
+     .ends_well = filter_has_all,
+     .upsets = SITES_FIRST_DROPS | SITES_SECOND_DROPS},
     {.name = "dropped-queue",
      .write = write_queue,
      .ends_well = queue_is_whole,
-     .upsets = SITES_FIRST_DROPS},
+     .upsets = SITES_FIRST_DROPS | SITES_SECOND_DROPS},
     {.name = "dropped",
      .write = write_all,
      .upsets = SITES_FIRST_DROPS | SITES_SECOND_DROPS | SITES_FILTER_ERRS},

@@ -1,0 +1,134 @@
+/* Dropped changes of lists, bitmaps and HyperLogLogs meet the other site's value. */
+#include <criterion/criterion.h>
+
+#include "modules/sites/value.h"
+#include "support/site_fixture.h"
+
+#define KEY GF_BYTES("k")
+
+static struct site_fixture a, b;
+static struct gf_buf message, receipt;
+
+static void setup(void)
+{
+    site_fixture_init(&a, 0);
+    site_fixture_init(&b, 1);
+}
+
+static void teardown(void)
+{
+    site_fixture_deinit(&a);
+    site_fixture_deinit(&b);
+    gf_buf_deinit(&message);
+    gf_buf_deinit(&receipt);
+}
+
+TestSuite(sites_overlay, .init = setup, .fini = teardown, .timeout = 120);
+
+static void pass(uint64_t time_ms)
+{
+    site_advance(&a, time_ms);
+    site_advance(&b, time_ms);
+}
+
+static void run(struct site_fixture *site, const char *line)
+{
+    const char *reply = site_run(site, "%s", line);
+
+    cr_assert(strchr("+:$*", reply[0]), "%s: %s", line, reply);
+    pass(1);
+}
+
+/* Both sites have this write, and have forgotten its stamps. */
+static void given(const char *line)
+{
+    run(&a, line);
+    site_settle(&a, &b);
+    pass(GF_SITE_KEEP_MS);
+}
+
+static void both_answer(const char *line, const char *answer)
+{
+    site_settle(&a, &b);
+    EXEC_EXPECT(&a.exec, line, answer);
+    cr_expect_eq(site_digest(&a, GF_SITE_DATA), site_digest(&b, GF_SITE_DATA), "%s", line);
+}
+
+/* Both sites drop the hint of the key, and compare it. */
+static void both_drop(void)
+{
+    site_drop(&a, KEY);
+    pass(1);
+    site_drop(&b, KEY);
+    pass(1);
+    site_compare(&a, &b, KEY, GF_SITE_MERGES);
+    site_compare(&b, &a, KEY, GF_SITE_MERGES);
+}
+
+Test(sites_overlay, both_drop_changes_of_a_list_and_keep_them)
+{
+    given("RPUSH k 1 2 3 4");
+    run(&a, "RPUSH k a");
+    run(&a, "LPOP k");
+    run(&a, "LSET k 0 two");
+    run(&b, "LREM k 1 4");
+    run(&b, "RPUSH k b");
+    both_drop();
+    both_answer("LRANGE k 0 -1", "*4\r\n$3\r\ntwo\r\n$1\r\n3\r\n$1\r\na\r\n$1\r\nb\r\n");
+    cr_expect_eq(a.lost_count + b.lost_count, 0);
+}
+
+Test(sites_overlay, a_later_write_of_an_element_beats_its_dropped_pop)
+{
+    given("RPUSH k 1 2");
+    run(&a, "LPOP k");
+    run(&b, "RPUSH k 3");
+    both_drop();
+    run(&b, "LSET k 0 one");
+    both_answer("LRANGE k 0 0", "*1\r\n$3\r\none\r\n");
+}
+
+Test(sites_overlay, a_list_that_is_sent_again_does_not_undo_dropped_pops)
+{
+    (void)exec_run(&a.exec, "RPUSH k 1 2");
+    gf_site_after_write(site_key(&a, KEY), &(struct gf_site_write){0});
+    cr_assert(gf_site_read(site_key(&a, KEY), &message, &receipt));
+    (void)gf_site_merge(site_key(&b, KEY), gf_site_bytes(&message));
+    pass(1);
+    run(&b, "LPOP k 2");
+    site_drop(&b, KEY);
+    site_settle(&a, &b);
+    EXEC_EXPECT(&b.exec, "EXISTS k", ":0\r\n");
+    site_compare(&a, &b, KEY, GF_SITE_MERGES);
+    both_answer("EXISTS k", ":0\r\n");
+}
+
+Test(sites_overlay, both_drop_bits_and_keep_them)
+{
+    given("SET k cc");
+    run(&a, "SETBIT k 7 0");
+    run(&a, "SETBIT k 39 0");
+    run(&b, "SETBIT k 14 0");
+    both_drop();
+    both_answer("GETRANGE k 0 1", "$2\r\nba\r\n");
+    both_answer("STRLEN k", ":5\r\n");
+}
+
+Test(sites_overlay, dropped_pushes_do_not_undo_an_earlier_deletion)
+{
+    given("RPUSH k old");
+    run(&b, "DEL k");
+    run(&b, "RPUSH k b");
+    run(&a, "RPUSH k a");
+    site_drop(&a, KEY);
+    both_answer("LRANGE k 0 -1", "*2\r\n$1\r\nb\r\n$1\r\na\r\n");
+}
+
+Test(sites_overlay, a_dropped_deletion_beats_dropped_marks)
+{
+    given("PFADD k old");
+    run(&a, "DEL k");
+    run(&b, "PFADD k b");
+    both_drop();
+    both_answer("EXISTS k", ":0\r\n");
+}
