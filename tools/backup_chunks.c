@@ -101,13 +101,12 @@ static void destinations_sift(struct backup_chunks *chunks)
     struct gf_bytes words[] = {old[0], old[1], old[2], GF_BYTES("")};
     struct gf_definition line = {0};
 
-    chunks->feeds.size = 0;
-    chunks->was_linked = false;
+    chunks->feeds.size = chunks->link.size = 0;
     for (struct gf_bytes rest = old[3]; gf_definition_next(&rest, &line);) {
         if (gf_bytes_is(line.kind, "feed"))
             gf_definition_write(&chunks->feeds, "feed", line.words, line.words_count);
         else
-            chunks->was_linked = true;
+            gf_definition_write(&chunks->link, "site", line.words, line.words_count);
     }
     if (!chunks->without_feeds)
         words[3] = gf_buf_bytes(&chunks->feeds);
@@ -344,6 +343,7 @@ void backup_chunks_deinit(struct backup_chunks *chunks)
     gf_free(GF_MEMORY_OTHER, chunks->partitions);
     gf_free(GF_MEMORY_OTHER, chunks->places);
     gf_buf_deinit(&chunks->feeds);
+    gf_buf_deinit(&chunks->link);
     gf_buf_deinit(&chunks->shared);
     gf_buf_deinit(&chunks->sifted);
     gf_entry_reader_deinit(&chunks->reader);

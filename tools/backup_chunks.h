@@ -27,7 +27,7 @@ struct backup_chunks {
 
     /* Of the latest `hint-destinations`. No record ever gets the link to the other site. */
     struct gf_buf feeds; /* their lines */
-    bool was_linked;
+    struct gf_buf link;  /* that line; or nothing */
 
     struct gf_archive_origin origin;
     struct gf_log_place *places;         /* by partition; owned */

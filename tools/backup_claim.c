@@ -6,6 +6,8 @@
 
 #include "core/list.h"
 #include "core/text.h"
+#include "shards/base/settings/destinations.h"
+#include "shards/services/courier/site_epoch.h"
 #include "tools/backup_text.h"
 #include "tools/progress.h"
 #include "tools/server_facts.h"
@@ -269,6 +271,43 @@ void backup_claim_demand(const struct backup_claim *claim, uint64_t id, uint64_t
         client_stop("the target is not empty: it has an unfinished restore of other data, of %s. "
                     "Finish that one, or send FLUSHALL",
                     backup_time_text(claim->time_ms).text);
+}
+
+struct trace {
+    struct backup_link *link;
+    const struct gf_destination *site;
+};
+
+/* A target with another error is older or has no log, and so cannot be linked that way either. */
+static void trace_step(void *context)
+{
+    const struct trace *trace = context;
+    uint64_t facts[GF_FACTS_COUNT] = {0};
+    struct client_element answer;
+
+    backup_link_add(trace->link, "SITE.HELLO %b 0 0 RESTORED", trace->site->home);
+    answer = backup_link_read_any(trace->link);
+    if (answer.type == '-' && gf_text_take(&answer.text, "NOPERM"))
+        client_stop("the backup is of a linked site, so the tool's user needs SITE.HELLO");
+    for (int64_t i = 0; answer.type == '*' && i < answer.number; i++) {
+        uint64_t number = (uint64_t)client_read(&trace->link->client).number;
+
+        if (i < GF_FACTS_COUNT)
+            facts[i] = number;
+    }
+    if (gf_site_epoch_first_number(facts[GF_FACT_LINK], facts[GF_FACT_EPOCH_MS]) ==
+        gf_site_epoch_first_number(trace->site->number, trace->site->epoch_ms))
+        client_stop("the other site has linked the target again, and gives it its newer keys");
+}
+
+void backup_claim_leave_trace(struct backup_claim *claim, struct gf_bytes line)
+{
+    struct gf_destinations *all = line.size > 0 ? gf_destinations_create(line) : NULL;
+
+    if (all)
+        backup_claim_try(claim, trace_step,
+                         &(struct trace){&claim->link, &all->all[GF_SITE_INDEX]});
+    gf_destinations_destroy(all);
 }
 
 void backup_claim_touch(struct backup_claim *claim)

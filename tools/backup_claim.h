@@ -44,6 +44,10 @@ void backup_claim_try(struct backup_claim *claim, void (*step)(void *context), v
 /* backup_claim_demand - refuses a target that another restore has claimed. */
 void backup_claim_demand(const struct backup_claim *claim, uint64_t id, uint64_t time_ms);
 
+/* backup_claim_leave_trace - of the backup's link, which is this line or nothing. The other site
+ * then does not take the target for an empty one. Refuses a target that it has linked already. */
+void backup_claim_leave_trace(struct backup_claim *claim, struct gf_bytes line);
+
 /* backup_claim_begin - claims the target, and deletes a key that has only a part of its value.
  * backup_claim_end - removes the claim. */
 void backup_claim_begin(struct backup_claim *claim, uint64_t id, uint64_t time_ms);

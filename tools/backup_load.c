@@ -137,9 +137,13 @@ void backup_load_open(struct backup_load *load, const struct backup_request *req
 void backup_load_finish(struct backup_load *load, uint64_t id, uint64_t time_ms)
 {
     bool goes_on = load->target.time_ms != 0;
+    struct gf_bytes link;
 
     backup_claim_demand(&load->target, id, time_ms);
     backup_spool_finish(&load->spool);
+    link = gf_buf_bytes(&load->spool.chunks.link);
+    load->was_linked = link.size > 0;
+    backup_claim_leave_trace(&load->target, link);
     progress_start(&load->progress, load->request->is_quiet);
     slices_weigh(load);
     atexit(unfinished_tell);
@@ -152,6 +156,7 @@ void backup_load_finish(struct backup_load *load, uint64_t id, uint64_t time_ms)
             break;
     }
     backup_copy_feeds(gf_buf_bytes(&load->spool.chunks.feeds), &load->target);
+    backup_claim_leave_trace(&load->target, link); /* a link may have been on its way */
     backup_claim_end(&load->target);
     is_unfinished = false;
     progress_end(&load->progress);

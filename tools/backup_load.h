@@ -30,6 +30,7 @@ struct backup_load {
     struct progress progress;
     uint64_t slice_weight;
     uint64_t keys_count, keys_size; /* of all slices */
+    bool was_linked;                /* the backup has a link to another site */
 };
 
 /* backup_load_open - `name` is the backup's, for messages. It may be filled in later. */

@@ -283,7 +283,7 @@ int backup_restore_running(const struct backup_request *request)
         client_fail(CLIENT_FAILED, "nothing was restored");
     backup_store_close(reader.store);
     backup_load_finish(&load, reader.header.id, reader.reached_ms);
-    link_tell(load.spool.chunks.was_linked);
+    link_tell(load.was_linked);
     restore_tell(&reader,
                  backup_file_path(target, "%s:%s", request->server.host, request->server.port));
     return EXIT_SUCCESS;

@@ -182,7 +182,7 @@ bool backup_restore_finish(struct backup_restore *restore)
         gf_wal_close(restore->logs[core].wal);
     }
     datadir_write(restore);
-    was_linked = restore->source->was_linked;
+    was_linked = restore->source->link.size > 0;
     backup_chunks_deinit(&restore->chunks);
     gf_router_deinit(&restore->router);
     gf_core_deinit(&restore->core);

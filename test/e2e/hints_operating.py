@@ -259,6 +259,22 @@ class Backups(Case):
             self.wait(node.is_ready)
         self.wait(lambda: self.send(west, "GET k:count") == b"5")
 
+    def test_a_restore_by_commands_does_not_pass_for_an_empty_site(self):
+        east, west = self.single(), self.single()
+        self.send(east, f"SITE.LINK 127.0.0.1 {west.port} PREFIX k:")
+        self.send(west, f"SITE.LINK 127.0.0.1 {east.port} PREFIX k:", "SET k:deleted 1", "SITE.WAIT 0")
+        self.take(west)
+        self.send(east, "DEL k:deleted", "SITE.WAIT 0")
+        east.end()
+        west.end()
+        west.wipe()
+        west.start()
+        self.wait(west.is_ready)
+        self.load(west.port)
+        east.start()
+        east.wait_log("has been unlinked or restored")
+        self.assertEqual([self.send(west, "SITE.LIST"), self.send(east, "EXISTS k:deleted")], [[], 0])
+
 
 class Tools(Case):
     def test_an_export_and_a_comparison_see_only_keys(self):

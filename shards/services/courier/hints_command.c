@@ -236,7 +236,8 @@ static const struct gf_command commands[] = {
         .more_flags = GF_EDITS_HINTS | GF_NEEDS_NO_VALUE, SITE_ROW, .complexity = "O(1)",
         .summary = "Sent by the other site: asks for this one's link and time.",
         GF_ARGS({.name = "key", .type = GF_ARG_KEY}, NUMBER("link"), NUMBER("beat"),
-                {.name = "step", .type = GF_ARG_TOKEN, .token = "STEP", .flags = GF_ARG_OPTIONAL}),
+                {.name = "step", .type = GF_ARG_TOKEN, .token = "STEP", .flags = GF_ARG_OPTIONAL},
+                {.name = "restored", .type = GF_ARG_TOKEN, .token = "RESTORED", .flags = GF_ARG_OPTIONAL}),
     },
     {
         .name = "SITE.MERGE", .run = run_MERGE, .flags = GF_HINTS_FLAGS | GF_DANGEROUS | GF_GROWS,

@@ -152,6 +152,7 @@ void gf_site_step_hello(struct gf_exec *x, struct gf_key_edit *edit)
     uint64_t link = number_next(x->args);
     uint64_t beat = number_next(x->args);
     bool steps = gf_args_skip_if(x->args, "STEP");
+    bool is_restored = !steps && gf_args_skip_if(x->args, "RESTORED");
 
     if (!gf_args_finish(x->args, x->reply))
         return;
@@ -165,6 +166,8 @@ void gf_site_step_hello(struct gf_exec *x, struct gf_key_edit *edit)
             gf_gaps_leave_trace(edit);
         if (site->number == link)
             beat_note(edit, site, beat, steps);
+    } else if (is_restored) {
+        gf_gaps_leave_trace(edit);
     } else if (!site && link != 0 && beat == 0 && !steps) {
         if (!invitation_fits(edit)) {
             gf_reply_error_text(x->reply, "ERR too many open invitations: try again in a minute");

@@ -3,6 +3,7 @@
  * From the other site:
  *   SITE.HELLO key link beat [STEP]             notes the other site's beat, with STEP raises this
  *                                               one's, and answers the numbers of enum gf_site_fact
+ *   SITE.HELLO key 0 0 RESTORED                 (from a restore) leaves the trace of hints/gaps.h
  *   SITE.MERGE key link side deadline message   1: merged; 0: send it again; or a time for RESEND
  *   SITE.MERGE key link side dropped check      the bits of enum gf_site_checked
  *
