@@ -109,7 +109,8 @@ struct gf_server {
     _Atomic uint32_t slices_count;      /* commands that need more than one slice, all cores */
     _Atomic uint32_t feeding_count;     /* sets that may serve a blocked pop at several keys */
     _Atomic uint32_t garbage_count;     /* flushed keyspaces that wait to be freed, all cores */
-    _Atomic int64_t hint_sizes[GF_DESTINATIONS_MAX];   /* bytes, of all cores (hints/survey.h) */
+    _Atomic int64_t hint_sizes[GF_DESTINATIONS_MAX]; /* bytes, of all cores (hints/survey.h) */
+    _Atomic uint64_t hints_flowed_ns[GF_DESTINATIONS_MAX]; /* when they last fell, or were few */
     _Atomic int64_t stream_sizes[GF_DESTINATIONS_MAX]; /* ... and in memory of each feed's stream */
     struct gf_intents intents;
     struct gf_epochs epochs;               /* of all logs                                      */

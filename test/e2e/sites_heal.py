@@ -92,6 +92,7 @@ class DeadSite(SitesCase):
         west.kill()
         for first in range(0, 10000, 500):
             east.ask("SADD", "s:k", *(f"new:{i}" for i in range(first, first + 500)))
+        self.assertGreater(hints(east, "dropped"), 0)
         west.start()
         heal(east, west)
         self.assertEqual(east.ask("SCARD", "s:k"), 210000)
@@ -167,7 +168,7 @@ class DeadSite(SitesCase):
         node, copy = west.leader(), self.enterContext(tempfile.TemporaryDirectory())
         write(west, "INCRBY s:n 10; INCRBYFLOAT s:f 0.5; SET s:deleted 1; HSET s:h a 1 b 1; SITE.WAIT 0")
         with cut(east):
-            write(west, "SET s:stale 1")
+            write(west, "SET s:stale 1; INCRBY s:unsent 5")
             node.pause()
             shutil.copytree(node.directory, copy, dirs_exist_ok=True, ignore=shutil.ignore_patterns("stderr"))
             node.resume()
@@ -178,12 +179,12 @@ class DeadSite(SitesCase):
         shutil.copytree(copy, node.directory, dirs_exist_ok=True)
         with cut(east, west):
             west.start()
-            write(west, "SET s:own 1; HSET s:h c 1; INCR s:n; INCRBYFLOAT s:f 0.25")
+            write(west, "SET s:own 1; HSET s:h c 1; INCR s:n; INCRBYFLOAT s:f 0.25; INCR s:unsent; INCR s:unsent")
         east.leader().wait_log("has gone back to older data")
         heal(east, west)
         self.assertEqual({key: value for key, (_, value, _) in contents(west).items()},
                          {b"s:n": b"21", b"s:f": b"2.75", b"s:h": {b"b": b"1", b"c": b"1"}, b"s:later": b"1",
-                          b"s:own": b"1"})
+                          b"s:own": b"1", b"s:unsent": b"7"})
 
     def test_an_unlinked_site_stays_so_until_the_other_is_preferred(self):
         east, west = self.pair()
@@ -209,6 +210,20 @@ class BothGoOn(SitesCase):
         self.assertEqual({key: value for key, (_, value, _) in contents(west).items()},
                          {b"s:n": b"2", b"s:s": [b"east", b"west"], b"s:q": [b"east", b"west"], b"s:east": b"1", b"s:west": b"1"})
 
+    def test_both_drop_additions_to_one_value(self):
+        sites = east, west = self.pair(*LIMIT, terms=["ALLOW-RACES"])
+        with cut(*sites):
+            for first in range(0, 3000, 100):
+                for number, site in enumerate(sites):
+                    site.ask_all([words for i in range(2 * first + number, 2 * first + 200, 2) for words in (
+                        ("RPUSH", "s:q", i), ("SETBIT", "s:b", i, 1), ("PFADD", "s:p", i), ("BF.ADD", "s:f", i))])
+            self.assertTrue(all(hints(site, "dropped") >= 4 for site in sites))
+        heal(*sites)
+        east.ask("PFADD", "all", *range(6000))
+        self.assertEqual(sorted(map(int, west.ask("LRANGE", "s:q", 0, -1))), list(range(6000)))
+        self.assertEqual(west.ask_all([("BITCOUNT", "s:b"), ("PFCOUNT", "s:p"), ("BF.MEXISTS", "s:f", *range(6000))]),
+                         [6000, east.ask("PFCOUNT", "all"), [1] * 6000])
+
     def overflow(self, site):
         """A filter may take an eighth of maxmemory."""
         site.ask("CONFIG", "SET", "maxmemory", "48mb")
@@ -223,27 +238,37 @@ class BothGoOn(SitesCase):
         east, west = self.pair("--hints-max-size", "1mb", "--durability", "async")
         write(east, "MSET s:a 1 s:b 1; SITE.WAIT 0")
         with cut(east):
-            write(west, "SET s:own 1")
+            write(west, "SET s:own 1; INCR s:n")
             west.leader().end()
             east.gateway.reset()
         self.overflow(east)
         write(east, "DEL s:a; SET s:b 2")
         flood(east, 30000)
         west.start()
+        counts = [1]
+
+        def count_until_healed():
+            counts.append(west.ask("INCR", "s:n"))
+            return east.ask("SITE.WAIT", 10)
+
+        self.assertTrue(eventually(count_until_healed, 120, 0))
         heal(east, west)
-        self.assertEqual(west.ask("MGET", "s:a", "s:b", "s:own"), [None, b"2", b"1"])
+        self.assertEqual(west.ask("MGET", "s:a", "s:b", "s:own", "s:n"), [None, b"2", b"1", b"%d" % len(counts)])
 
     def test_the_operator_chooses_if_the_other_has_dropped_too(self):
         sites = east, west = self.pair("--hints-max-size", "1mb", "--durability", "async")
+        write(east, "INCRBY s:n 100; SITE.WAIT 0")
         with cut(*sites):
-            write(east, "SET s:east 1")
+            write(east, "SET s:east 1; INCRBY s:n 10")
             write(west, "SET s:west 1")
             self.overflow(east)
             flood(west, 30000)
         self.assertTrue(eventually(lambda: [it.shown("state") for it in sites] == [b"undecided"] * 2, 60))
         self.assertEqual((east.ask("SITE.WAIT", 300), west.ask("SITE.PREFER")), (0, b"OK"))
+        east.ask("INCR", "s:n")
         heal(*sites)
-        self.assertEqual(list(contents(east)), [b"s:west"])
+        self.assertEqual(sorted(contents(east)), [b"s:n", b"s:west"])
+        self.assertEqual(west.ask("GET", "s:n"), b"101")
 
 
 class Comparisons(SitesCase):

@@ -258,7 +258,7 @@ static void site_rejoin(struct gf_exec *x)
         gf_destination_parse_site(x->args->words + first, x->args->count - first, &site);
 
     if (error || site.version == 1 || site.epoch_ms == 0 || !gf_site_role_yields(site.role) ||
-        site.epoch_ms > x->now_ms + GF_SITE_AHEAD_MS ||
+        site.epoch_ms > x->now_ms + GF_SITE_AHEAD_MS || site.hold_ms != 0 ||
         !gf_destination_has_prefix_of(&site, site.home))
         gf_reply_error_text(x->reply, error ?: "ERR only the other site sends this: see SITE.LINK");
     else if (gf_destination_edit_permits(x, &site))

@@ -105,6 +105,8 @@ static uint32_t own_option_parse(struct gf_destination *site, const struct gf_by
         site->home = words[1];
         return 2;
     }
+    if (count >= 2 && gf_bytes_is(words[0], "HOLD"))
+        return gf_bytes_parse_u64(words[1], &site->hold_ms) ? 2 : 0;
     if (count >= 4 && gf_bytes_is(words[0], "RETURN")) {
         site->return_address = address_parse(words + 1);
         site->return_needs_tls = gf_bytes_is(words[3], "1");
@@ -171,6 +173,10 @@ static void own_options_spell(const struct gf_destination *site, struct gf_site_
         word_add(words, gf_bytes_of(site->return_address.host));
         number_add(words, site->return_address.port);
         word_add(words, gf_bytes_of(site->return_needs_tls ? "1" : "0"));
+    }
+    if (site->hold_ms != 0) {
+        word_add(words, GF_BYTES("HOLD"));
+        number_add(words, site->hold_ms);
     }
     if (site->epoch_ms != 0) {
         word_add(words, GF_BYTES("EPOCH"));

@@ -11,6 +11,7 @@
  *     HOME prefix            the key of its facts, if that is no longer the first prefix
  *     RETURN host port tls   how the other site calls this one; tls is 1 or 0
  *     EPOCH ms role          the link has begun anew then. Its number is the first one plus ms
+ *     HOLD ms                writes to its keys wait until then, so that an epoch can begin
  *
  * A key of database 0 is *covered* by the destinations that have one of its prefixes.
  */
@@ -53,6 +54,7 @@ struct gf_destination {
     struct gf_bytes home;
     struct gf_source_address return_address; /* its port is 0 until the other site has told it */
     bool return_needs_tls;
+    uint64_t hold_ms;
     uint64_t epoch_ms;
     uint8_t role;         /* enum gf_site_role, in the first comparison of the epoch */
     bool has_own_options; /* some of those that the server adds */
@@ -60,9 +62,9 @@ struct gf_destination {
 
 /* The words of a link, from its number on. */
 struct gf_site_words {
-    struct gf_bytes all[GF_DESTINATION_WORDS_MAX + 8];
+    struct gf_bytes all[GF_DESTINATION_WORDS_MAX + 10];
     uint32_t count;
-    char numbers[6][GF_I64_TEXT_MAX];
+    char numbers[7][GF_I64_TEXT_MAX];
     uint32_t numbers_count;
 };
 

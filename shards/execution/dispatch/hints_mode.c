@@ -130,7 +130,7 @@ enum gf_admission_verdict gf_hints_mode_check_room(struct gf_admission *a)
         gf_reply_error(a->reply, GF_MSG_HINTS_FULL);
         return GF_ADMIT_REFUSE;
     }
-    if (!a->conn || !(needed & gf_survey_full(a->worker)))
+    if (!a->conn || !(needed & gf_survey_held(a->worker)))
         return GF_ADMIT_GO;
     gf_throttle_hold(a->conn);
     return GF_ADMIT_LATER;

@@ -13,9 +13,21 @@
 
 #define SETTINGS_NS GF_SECOND_NS /* by then, all nodes make hints for their writes */
 #define LOOK_NS (GF_SECOND_NS / 10)
+#define HOLD_MS 5000u
+#define HOLD_TRIPS 30u /* on top of that: more than a new connection and a round take */
+#define TRIP_MS_MAX 1000u
+#define HOLD_MARGIN_MS 1000u /* in which all nodes hear of the epoch */
 
 /* Stored and sent, below the comparison's number. */
-enum stage { STAGE_NONE, STAGE_DRAINED, STAGE_SCANNED, STAGE_DELIVERED, STAGE_ENDED, STAGES = 8 };
+enum stage {
+    STAGE_NONE,
+    STAGE_DRAINED,
+    STAGE_SCANNED,
+    STAGE_DELIVERED,
+    STAGE_JOINED,
+    STAGE_ENDED,
+    STAGES = 8
+};
 
 struct comparison {
     struct gf_site_dialog dialog;
@@ -23,6 +35,7 @@ struct comparison {
     uint64_t number; /* that `scan` is for */
     struct gf_site_scan scan;
     bool is_fenced;
+    uint64_t trip_ms; /* how long the facts have taken */
 };
 
 static uint64_t goal_of(const struct gf_site_facts *facts)
@@ -128,18 +141,34 @@ static bool comparison_end(struct comparison *c)
     return true;
 }
 
+/* The other site does not know what it has dropped. An epoch voids this site's sums, so writes wait
+ * while their last increments are sent. Each change of the link starts this courier anew. */
+static void overflow_yield(struct comparison *c)
+{
+    struct gf_courier *courier = c->dialog.courier;
+    struct gf_core *core = courier->worker->core;
+    struct gf_destination site = *c->dialog.site;
+
+    if (gf_core_now_ms(core) + HOLD_MARGIN_MS >= site.hold_ms) {
+        site.hold_ms = gf_core_now_ms(core) + HOLD_MS + HOLD_TRIPS * c->trip_ms;
+        (void)gf_site_dialog_amend(&c->dialog, &site); /* else the next look tries again */
+    } else if (gf_site_link_drain(courier) &&
+               gf_core_now_ms(core) + HOLD_MARGIN_MS < site.hold_ms) {
+        (void)gf_site_epoch_yield(&c->dialog, c->other.of[GF_FACT_DROPPED_MS]);
+    }
+}
+
 /* Returns whether this site has passed the stage. */
 static bool stage_pass(struct comparison *c, enum stage stage, bool is_in_step)
 {
     if (stage == STAGE_DRAINED && !clocks_have_passed(c))
         return false;
-    if (stage == STAGE_DRAINED || stage == STAGE_DELIVERED)
+    if (stage == STAGE_DRAINED || stage == STAGE_DELIVERED || stage == STAGE_JOINED)
         return !is_in_step || gf_site_link_drain(c->dialog.courier);
     if (stage == STAGE_ENDED)
         return comparison_end(c);
-    if (c->own.of[GF_FACT_OVERFLOWED])
-        (void)gf_site_epoch_begin(&c->dialog, c->own.of[GF_FACT_DROPPED_MS], GF_SITE_REPLACES_ALL,
-                                  "too many hints were dropped");
+    if (c->other.of[GF_FACT_OVERFLOWED])
+        overflow_yield(c);
     if (c->own.of[GF_FACT_OVERFLOWED] || c->other.of[GF_FACT_OVERFLOWED])
         return false;
     return scan_advance(c, is_in_step);
@@ -205,8 +234,10 @@ void gf_site_comparison_run(struct gf_courier *courier)
 
     gf_courier_sleep(courier, SETTINGS_NS);
     while (gf_courier_goes_on(courier)) {
+        uint64_t asked_ns = courier->worker->core->now_ns;
         bool has_facts = facts_renew(&c), has_advanced;
 
+        c.trip_ms = gf_lesser((courier->worker->core->now_ns - asked_ns) / 1000000, TRIP_MS_MAX);
         if (has_facts && !gf_site_comparison_is_due(site, &c.own, &c.other))
             break;
         has_advanced =

@@ -7,6 +7,7 @@
  *   DRAINED    the other site has all that this one had hints for, after the last drop
  *   SCANNED    each key of this site was checked there, and what differs has a hint
  *   DELIVERED  the other site has that, too
+ *   JOINED     and what has come of laying dropped marks over its values (sites/overlay.h)
  *   ENDED      the filters of dropped hints are gone
  *
  * In an epoch, or if hints were ever dropped, a site enters a stage only when both have passed the

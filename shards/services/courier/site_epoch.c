@@ -7,6 +7,9 @@
 #include "shards/services/courier/site_comparison.h"
 #include "shards/storage/hints/linked_key.h"
 
+#define HEARING_LOOKS 100u
+#define LOOK_NS (GF_SECOND_NS / 10)
+
 static struct gf_destination site_in_epoch(const struct gf_destination *old, uint64_t epoch_ms,
                                            enum gf_site_role role)
 {
@@ -14,6 +17,7 @@ static struct gf_destination site_in_epoch(const struct gf_destination *old, uin
 
     site.number = (gf_site_epoch_first_number(old->number, old->epoch_ms) + epoch_ms) & INT64_MAX;
     site.epoch_ms = epoch_ms;
+    site.hold_ms = 0;
     site.role = (uint8_t)role;
     site.version = GF_SITE_VERSION;
     return site;
@@ -32,16 +36,24 @@ static struct gf_destination site_in_next_epoch(const struct gf_destination *old
 static bool epoch_enter(struct gf_site_dialog *dialog, const struct gf_destination *site,
                         const char *why)
 {
-    gf_log_line(GF_LOG_WARNING, "hints: %s, so this site's keys replace those of the other", why);
+    gf_log_line(GF_LOG_WARNING, "hints: %s, so %s", why,
+                gf_site_role_yields(site->role)
+                    ? "the other site's keys will replace those of this one"
+                    : "this site's keys replace those of the other");
     return gf_site_dialog_amend(dialog, site);
 }
 
-bool gf_site_epoch_begin(struct gf_site_dialog *dialog, uint64_t time_ms, enum gf_site_role role,
-                         const char *why)
+static bool epoch_begin(struct gf_site_dialog *dialog, uint64_t time_ms, enum gf_site_role role,
+                        const char *why)
 {
     struct gf_destination site = site_in_next_epoch(dialog->site, time_ms, role, false);
 
     return epoch_enter(dialog, &site, why);
+}
+
+bool gf_site_epoch_yield(struct gf_site_dialog *dialog, uint64_t time_ms)
+{
+    return epoch_begin(dialog, time_ms, GF_SITE_YIELDS_ALL, "too many hints were dropped there");
 }
 
 static bool other_rejoin(struct gf_site_dialog *dialog, const struct gf_destination *own)
@@ -69,6 +81,21 @@ static bool is_partner(const struct gf_destination *site, const struct gf_site_f
                gf_site_epoch_first_number(site->number, site->epoch_ms);
 }
 
+/* Until then, its increments go into sums that are void. */
+static bool other_await(struct gf_site_dialog *dialog, uint64_t epoch_ms)
+{
+    struct gf_site_facts other;
+
+    for (uint32_t i = 0; i < HEARING_LOOKS && gf_site_dialog_ask(dialog, 0, &other); i++) {
+        if (other.of[GF_FACT_EPOCH_MS] >= epoch_ms)
+            return true;
+        gf_courier_sleep(dialog->courier, LOOK_NS);
+    }
+    dialog->courier->error[0] = '\0';
+    return gf_courier_fail(dialog->courier,
+                           "the choice is stored, but the other site has not heard of it yet");
+}
+
 bool gf_site_epoch_prefer(struct gf_site_dialog *dialog, const struct gf_site_facts *own,
                           const struct gf_site_facts *other)
 {
@@ -81,7 +108,8 @@ bool gf_site_epoch_prefer(struct gf_site_dialog *dialog, const struct gf_site_fa
     time_ms = gf_greater(time_ms, other->of[GF_FACT_EPOCH_MS]);
     site = site_in_next_epoch(dialog->site, time_ms, role, false);
     return epoch_enter(dialog, &site, "SITE.PREFER was sent") &&
-           (other->of[GF_FACT_LINK] != 0 || other_rejoin(dialog, &site));
+           (other->of[GF_FACT_LINK] != 0 ? other_await(dialog, site.epoch_ms)
+                                         : other_rejoin(dialog, &site));
 }
 
 /* A site with a trace was unlinked or restored on purpose. Only SITE.PREFER brings that back. */
@@ -95,8 +123,8 @@ static bool unlinked_mend(struct gf_site_dialog *dialog, const struct gf_site_fa
     if (own->of[GF_FACT_BEAT] == 0 && site->role == GF_SITE_REPLACES_OWN)
         (void)other_rejoin(dialog, site); /* it notes an error */
     else
-        (void)gf_site_epoch_begin(dialog, own->of[GF_FACT_TIME_MS], GF_SITE_REPLACES_OWN,
-                                  "the other site has come back empty");
+        (void)epoch_begin(dialog, own->of[GF_FACT_TIME_MS], GF_SITE_REPLACES_OWN,
+                          "the other site has come back empty");
     return true;
 }
 
@@ -116,8 +144,8 @@ bool gf_site_epoch_mend(struct gf_site_dialog *dialog, const struct gf_site_fact
         enum gf_site_role role = gf_site_role_opposite((enum gf_site_role)other->of[GF_FACT_ROLE]);
         struct gf_destination next = site_in_epoch(site, epoch_ms, role);
 
-        gf_log_line(GF_LOG_WARNING, "hints: the other site's keys will replace those of this one");
-        (void)gf_site_dialog_amend(dialog, &next); /* else the next contact tries again */
+        /* Else the next contact tries again. */
+        (void)epoch_enter(dialog, &next, "the other site has begun the link anew");
     } else if (epoch_ms == site->epoch_ms) {
         struct gf_destination next = site_in_next_epoch(
             site, own->of[GF_FACT_SEEN_MS],

@@ -1,9 +1,10 @@
 /* A link begins anew, in an *epoch*, when one site has lost what the other counts on: it has gone
  * back to older data or to none, or too many hints were dropped, or the operator has chosen a side.
  *
- * The site that is ahead amends its link. That changes the link's number, so no older message or
- * fact counts. The other site takes the later epoch from the facts; one without a link is sent
- * SITE.REJOIN. The first comparison then replaces what it has from before (enum gf_site_role).
+ * One site amends its link: the one that is ahead, or the one that yields to too many drops. That
+ * changes the link's number, so no older message or fact counts. The other site takes the later
+ * epoch from the facts; one without a link is sent SITE.REJOIN. The first comparison then replaces
+ * what the yielding site has from before (enum gf_site_role).
  */
 #pragma once
 
@@ -16,12 +17,11 @@ static inline uint64_t gf_site_epoch_first_number(uint64_t number, uint64_t epoc
     return (number - epoch_ms) & INT64_MAX;
 }
 
-/* gf_site_epoch_begin - at that time, or just after the present epoch. `why` is for the log. */
-bool gf_site_epoch_begin(struct gf_site_dialog *dialog, uint64_t time_ms, enum gf_site_role role,
-                         const char *why);
+/* gf_site_epoch_yield - begins one at that time, in which the other site's keys replace these. */
+bool gf_site_epoch_yield(struct gf_site_dialog *dialog, uint64_t time_ms);
 
 /* gf_site_epoch_prefer - begins one that is later than all that either site has written. An
- * unlinked site is linked again. */
+ * unlinked site is linked again. Returns true once the other site is in it. */
 bool gf_site_epoch_prefer(struct gf_site_dialog *dialog, const struct gf_site_facts *own,
                           const struct gf_site_facts *other);
 

@@ -18,6 +18,9 @@
 #define PUBLISH_PART 32        /* of the limit: a smaller change waits for the tick */
 #define PUBLISH_SIZE_MAX 8192u /* ... since keys are evicted for hints that the ledger misses */
 #define SEQUENCE_HIGH_MIN (1u << 21) /* go-fish 0.3.0 answers times, which are far lower */
+#define BACKLOG_PART 4               /* of the limit: to which a feed that flows may grow */
+#define FLOW_NS UINT64_C(300000000)
+#define OUTRUN_TICKS 3u
 #define STUCK_NS UINT64_C(1500000000)
 #define AWAY_NS UINT64_C(3000000000)
 #define FAILING_AWAY_NS UINT64_C(500000000)
@@ -44,6 +47,8 @@ struct tally {
     int64_t published;        /* this core's part of gf_server.hint_sizes */
     int64_t unpublished;      /* what edits have added since */
     int64_t node_size;        /* at the last tick */
+    int64_t backlog_size;     /* at the last tick without a wait for it: it may stay so large */
+    uint32_t outrun_ticks;    /* in a row, at which it was larger */
     uint64_t moved_ns;        /* when that was last under the limit, or had fallen */
     uint64_t delivered_count; /* at the last tick */
     uint64_t delivered_ns;    /* when that last rose, or this core had no hints */
@@ -90,6 +95,36 @@ uint32_t gf_survey_full(const struct gf_worker *worker)
     return gf_survey_above(worker, gf_survey_limit(worker));
 }
 
+static bool is_flowing(const struct gf_worker *worker, uint32_t index)
+{
+    return worker->core->now_ns < gf_figure_load(&worker->server->hints_flowed_ns[index]) + FLOW_NS;
+}
+
+static uint32_t feeds_outrun(const struct gf_worker *worker)
+{
+    const struct gf_survey *survey = worker->hints->survey;
+    uint32_t rest = 0, set = 0;
+
+    if (survey && worker->settings.maxmemory != 0 && worker->settings.hints_max_size == 0)
+        rest = gf_survey_above(worker, gf_survey_limit(worker) / BACKLOG_PART) & GF_ALL_FEEDS;
+    while (rest != 0) {
+        uint32_t index = gf_destinations_pop(&rest);
+
+        if (is_flowing(worker, index) &&
+            node_size(worker, index) > survey->tallies[index].backlog_size)
+            set |= 1u << index;
+    }
+    return set;
+}
+
+uint32_t gf_survey_held(const struct gf_worker *worker)
+{
+    const struct gf_destination *site = gf_hints_destination(worker, GF_SITE_INDEX);
+    bool has_hold = site && site->hold_ms != 0 && site->hold_ms > gf_core_now_ms(worker->core);
+
+    return gf_survey_full(worker) | feeds_outrun(worker) | (uint32_t)has_hold << GF_SITE_INDEX;
+}
+
 uint32_t gf_survey_stuck(const struct gf_worker *worker)
 {
     const struct gf_survey *survey = worker->hints->survey;
@@ -120,9 +155,12 @@ static void tally_publish(struct tally *tally, int64_t size)
 
     atomic_fetch_add_explicit(&worker->server->hint_sizes[tally->index], size - tally->published,
                               memory_order_relaxed);
+    if (size < tally->published ||
+        node_size(worker, tally->index) <= (int64_t)(gf_survey_limit(worker) / BACKLOG_PART))
+        gf_figure_store(&worker->server->hints_flowed_ns[tally->index], worker->core->now_ns);
     tally->published = size;
     tally->unpublished = 0;
-    if (gf_survey_full(worker) != 0)
+    if (gf_survey_held(worker) != 0)
         worker->attention |= GF_ATTENTION_HINTS;
     else
         worker->attention &= ~(uint32_t)GF_ATTENTION_HINTS;
@@ -273,6 +311,18 @@ static void figures_renew(const struct tally *tally, struct gf_hint_figures *fig
     }
 }
 
+/* The clients of other nodes can keep a backlog up, so this core's get a tick now and then. */
+static void backlog_follow(struct tally *tally)
+{
+    bool is_outrun = feeds_outrun(tally->worker) >> tally->index & 1;
+
+    tally->outrun_ticks = is_outrun ? tally->outrun_ticks + 1 : 0;
+    if (tally->outrun_ticks == OUTRUN_TICKS)
+        tally->backlog_size = INT64_MAX;
+    else if (!is_outrun)
+        tally->backlog_size = tally->node_size;
+}
+
 static void tally_tick(struct tally *tally)
 {
     struct gf_worker *worker = tally->worker;
@@ -287,6 +337,7 @@ static void tally_tick(struct tally *tally)
     }
     tally_publish(tally, (int64_t)figures->size);
     tally->node_size = node_size(worker, tally->index);
+    backlog_follow(tally);
     if (tally->node_size < size_before || !(gf_survey_full(worker) >> tally->index & 1))
         tally->moved_ns = worker->core->now_ns;
     if (figures->keys_count == 0 || figures->delivered_count != tally->delivered_count)
