@@ -6,7 +6,7 @@
 
 #include "modules/module.h"
 
-#define GF_REGISTRY_MODULES_MAX 160
+#define GF_REGISTRY_MODULES_MAX 192
 #define GF_MODULES_EXTRA_MAX 64 /* modules besides the built-in ones */
 #define GF_COMMAND_NAME_MAX 30  /* twice this and a '|' fit the 64 bytes of a row's name */
 
