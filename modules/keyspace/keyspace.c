@@ -523,7 +523,8 @@ struct gf_object *gf_keyspace_resize(struct gf_keyspace *keyspace, uint64_t hash
                                      struct gf_object *object, size_t size, uint8_t encoding,
                                      char **ret_data)
 {
-    GF_ASSERT((encoding & GF_ENCODING_GOES) == (object->encoding & GF_ENCODING_GOES));
+    GF_ASSERT(object->type == GF_TYPE_STREAM ||
+              (encoding & GF_ENCODING_GOES) == (object->encoding & GF_ENCODING_GOES));
     tap_lose(keyspace, object);
     object = object_resize(keyspace, hash, object, size, ret_data);
     if (object)

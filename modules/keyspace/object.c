@@ -135,7 +135,7 @@ static inline __attribute__((always_inline)) void object_write(struct gf_object 
     object->encoding = draft->encoding & 15u;
     if (GF_UNLIKELY(draft->type >= GF_TYPES_MAX)) {
         object->type = GF_TYPE_STREAM;
-        object->encoding = (draft->type - GF_TYPES_MAX + 1) & 7u;
+        object->encoding = (draft->type - GF_TYPES_MAX + 1) & 15u;
     }
     object->key_size = key_size >= GF_OBJECT_KEY_ESCAPE ? GF_OBJECT_KEY_ESCAPE : (uint8_t)key_size;
     object->value_size = (uint16_t)shape->value_size;

@@ -38,13 +38,22 @@ enum gf_type_id {
     GF_TYPE_REVISIONS,
     GF_TYPE_SUGGESTIONS,
     GF_TYPE_PLUGIN_EXTENDED_FIRST = 20, /* more types from outside the tree */
-    GF_TYPE_IDS = 23
+
+    GF_TYPE_SERIES = 23,
+    GF_TYPE_CUCKOO,
+    GF_TYPE_COUNT_MIN,
+    GF_TYPE_TOP_K,
+    GF_TYPE_T_DIGEST,
+    GF_TYPE_VECTOR_SET,
+    GF_TYPE_ARRAY,
+    GF_TYPE_IDS = 31 /* the header has room for no more */
 };
 
 /* gf_type_is_plugin - the id is for types from outside the tree. */
 static inline bool gf_type_is_plugin(uint8_t id)
 {
-    return (id >= GF_TYPE_PLUGIN_FIRST && id < GF_TYPES_MAX) || id >= GF_TYPE_PLUGIN_EXTENDED_FIRST;
+    return (id >= GF_TYPE_PLUGIN_FIRST && id < GF_TYPES_MAX) ||
+           (id >= GF_TYPE_PLUGIN_EXTENDED_FIRST && id < GF_TYPE_SERIES);
 }
 
 /* Encodings of strings; other types number their own from 0. */
@@ -54,8 +63,8 @@ enum gf_string_encoding {
     GF_STRING_RAW,    /* bytes, longer or grown by APPEND, SETRANGE … */
 };
 
-/* The highest bit of any type's encoding: the value may end by itself (a hash all of whose fields
- * expire); gf_type.gone knows. */
+/* The highest bit of the encoding of any type that has encodings: the value may end by itself (a
+ * hash all of whose fields expire); gf_type.gone knows. */
 #define GF_ENCODING_GOES 8u
 
 enum gf_object_flag {
@@ -100,7 +109,7 @@ static inline uint8_t gf_object_encoding(const struct gf_object *object)
 /* gf_object_goes - it may be gone without having an expiry. */
 static inline bool gf_object_goes(const struct gf_object *object)
 {
-    return (object->encoding & GF_ENCODING_GOES) != 0;
+    return (object->encoding & GF_ENCODING_GOES) != 0 && object->type != GF_TYPE_STREAM;
 }
 
 /* gf_object_expire_ms - Unix time in ms at which the key is gone; 0 = never. */
