@@ -456,7 +456,7 @@ static bool part_run(struct run *run, const struct gf_object *object)
     case GF_TYPE_REVISIONS:
         return tree_part(run, gf_object_pointer(object));
     default:
-        return false;
+        return gf_digest_module_part(run->digest, object, run->at, &run->hash);
     }
 }
 
@@ -495,7 +495,7 @@ uint64_t gf_digest_key(const struct gf_digest *digest, const struct gf_object *o
 
     memcpy(run.at, part->at, sizeof(run.at));
     number_add(&run, gf_object_expire_ms(object));
-    if (gf_type_is_plugin(type->id))
+    if (gf_type_is_plugin(type->id) || (type->id >= GF_TYPE_SERIES && part->form == 0))
         number_add(&run, gf_digest_module_value(digest, object));
     else if (part->form == 0)
         number_add(&run, gf_digest_value(type, object, run.hash, digest->now_ms));

@@ -10,6 +10,7 @@
 
 struct gf_keyspace_context;
 struct gf_object;
+struct gf_registry;
 struct gf_stub_store;
 struct gf_type;
 
@@ -17,8 +18,9 @@ struct gf_type;
 
 struct gf_digest {
     const struct gf_keyspace_context *context;
-    uint64_t now_ms;                   /* fields that have expired by then are left out */
-    const struct gf_stub_store *stubs; /* for a part of a long stub's string; it may pause */
+    uint64_t now_ms;                    /* fields that have expired by then are left out */
+    const struct gf_stub_store *stubs;  /* for a part of a long stub's string; it may pause */
+    const struct gf_registry *registry; /* for the parts of a type that has only its pieces */
 };
 
 /* Any numbers are harmless, for any value. */

@@ -11,6 +11,9 @@
  * that. The writer attaches a tap to the value, and the type tells the tap of each change. The
  * reader applies the operations in their order to a draft. After the last piece the draft is the
  * value as it was at that moment, and behaves the same, as after gf_type.load.
+ *
+ * Nodes compare a large value of a built-in type by its pieces (modules/keys/digest_module.h). So
+ * such a type's `save` changes only the tap, takes any cursor, and writes the same on every copy.
  */
 #pragma once
 

@@ -116,6 +116,7 @@ static struct sum sum_of(struct gf_keyspace *keyspace, const union step *step, u
     if (!keyspace)
         return sum;
     sum.digest.context = gf_keyspace_context_of(keyspace);
+    sum.digest.registry = gf_worker_of(gf_core_here())->plugins->registry;
     sum.digest.stubs = gf_worker_of(gf_core_here())->heap->stubs;
     do {
         cursor =

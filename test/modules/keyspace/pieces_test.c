@@ -144,17 +144,38 @@ static void draft_give(void)
                                fixture.now_ms));
 }
 
+static uint64_t part_digest(const struct gf_object *object, struct gf_digest_part *part)
+{
+    const struct gf_digest digest = {
+        .context = &fixture.context, .now_ms = fixture.now_ms, .registry = fixture.registry};
+
+    return gf_digest_key(&digest, object, part);
+}
+
+/* The value may have become any other since the part was named. */
+static void stale_part_digest(void)
+{
+    const struct gf_object *object = exec_find(&fixture, "k");
+    struct gf_digest_part part;
+
+    if (!object)
+        return;
+    part = gf_digest_first_part(object);
+    for (size_t i = 0; i < GF_COUNT(part.at); i++)
+        part.at[i] = draw(2) ? draw(4) : gf_random_next(&seed) >> draw(64);
+    (void)part_digest(object, &part);
+}
+
 /* Over all parts in which nodes compare the value. */
 static uint64_t parts_digest(void)
 {
-    const struct gf_digest digest = {.context = &fixture.context, .now_ms = fixture.now_ms};
     const struct gf_object *object = exec_find(&fixture, "k");
     struct gf_digest_part part = object ? gf_digest_first_part(object) : (struct gf_digest_part){0};
     uint64_t sum = 0;
 
     for (uint64_t count = 0; part.form != 0; count += part.offset == 0) {
         cr_assert_lt(count, gf_digest_parts_max(&fixture.context, object));
-        sum += gf_digest_key(&digest, object, &part);
+        sum += part_digest(object, &part);
     }
     return sum;
 }
@@ -201,6 +222,7 @@ static uint32_t round_run(const struct script *script)
             expect_same(script);
             return count;
         }
+        stale_part_digest();
         for (uint64_t left = script->is_long ? draw(8) == 0 : draw(6); left > 0; left--)
             run_one_of(commands);
     }
