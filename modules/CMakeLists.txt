@@ -169,6 +169,7 @@ gf_library(modules
   keys/expire.c
   keys/generic.c
   keys/object_command.c
+  keys/payload_age.c
   keys/rdb_dump.c
   keys/rdb_restore.c
   keys/rename.c

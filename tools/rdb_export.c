@@ -155,7 +155,7 @@ static void module_skip(struct export *export, struct gf_bytes key, const char *
 
     if (!export->skip_modules)
         client_fail(CLIENT_FAILED,
-                    "key '%s' is of type %s, which Redis does not know; --skip-modules "
+                    "key '%s' is of type %s, which has no RDB form here; --skip-modules "
                     "leaves out all such keys",
                     client_quote(key, text), type);
     export->modules++;

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "modules/keys/payload_age.h"
 #include "modules/keyspace/payload.h"
 #include "modules/registry.h"
 #include "modules/row.h"
@@ -27,9 +28,16 @@ static bool has_gap(const struct gf_bytes *words, uint32_t count)
     return has_word(words, count, "GAP");
 }
 
+static bool has_later_type(const struct gf_bytes *words, uint32_t count)
+{
+    return count > 3 && gf_payload_has_later_type(words[3]);
+}
+
 /* A row can go once `oldest` has reached it. */
 static const struct gf_novelty novelties[] = {
     {.name = "feed.create", .version = 4, .applies = has_maxsize},
+    {.name = "restore", .version = 4, .applies = has_later_type},
+    {.name = "restore-asking", .version = 4, .applies = has_later_type},
     {.name = "xtrim", .version = GF_RELEASE_GAP_VERSION, .applies = has_gap},
     {.name = "site._bloom", .version = GF_RELEASE_SITE_VERSION},
     {.name = "site._list", .version = GF_RELEASE_SITE_VERSION},
