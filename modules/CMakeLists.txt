@@ -218,6 +218,18 @@ gf_library(modules
   bloom/bloom_items.c
   bloom/filter.c
   bloom/filter_pieces.c
+  sketches/call.c
+  sketches/cells.c
+  sketches/count_min.c
+  sketches/cuckoo.c
+  sketches/cuckoo_commands.c
+  sketches/cuckoo_items.c
+  sketches/sketch.c
+  sketches/t_digest.c
+  sketches/t_digest_commands.c
+  sketches/t_digest_ranks.c
+  sketches/top_k.c
+  sketches/top_k_commands.c
   revisions/call.c
   revisions/inspect.c
   revisions/load.c

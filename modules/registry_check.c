@@ -15,10 +15,10 @@
 #define VERSION_OBSERVER 6u /* the first with `observer` and `more_flags` */
 
 static const char *const groups[] = {
-    "generic", "string", "list",         "set",          "sorted-set", "hash",
-    "pubsub",  "server", "transactions", "connection",   "scripting",  "hyperloglog",
-    "cluster", "geo",    "stream",       "bitmap",       "module",     "sentinel",
-    "json",    "search", "bf",           "coordination",
+    "generic",      "string",       "list",       "set",       "sorted-set",  "hash",    "pubsub",
+    "server",       "transactions", "connection", "scripting", "hyperloglog", "cluster", "geo",
+    "stream",       "bitmap",       "module",     "sentinel",  "json",        "search",  "bf",
+    "coordination", "cf",           "cms",        "topk",      "tdigest",
 };
 
 static bool group_is_known(const char *group)

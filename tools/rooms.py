@@ -75,6 +75,7 @@ ROOMS = {
         "jsonpath": "paths into documents",
         "document": "a JSON value as one block of bytes",
         "bloom": "Bloom filters",
+        "sketches": "cuckoo filters, count-min, Top-K and t-digest",
         "geo": "positions, stored in sorted sets",
         "streams": "streams and consumer groups",
         "zsets": "sorted sets",

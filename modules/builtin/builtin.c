@@ -25,6 +25,7 @@
     X(hyperloglog) X(hll_selftest)                                                          \
     X(generic) X(rename) X(expire) X(scan) X(sort) X(dump) X(object) X(memory) X(database)  \
     X(command) X(debug_keys)                                                                \
+    X(cuckoo) X(cuckoo_items) X(count_min) X(top_k) X(t_digest) X(t_digest_ranks)           \
     X(bloom) X(bloom_items) X(suggest) X(site_edits)                                        \
     X(revisions) X(revisions_read) X(revisions_lock) X(revisions_inspect)
 /* clang-format on */

@@ -37,6 +37,10 @@ static const struct category {
     {.name = "@json", .group = "json"},
     {.name = "@search", .group = "search"},
     {.name = "@bloom", .group = "bf"},
+    {.name = "@cuckoo", .group = "cf"},
+    {.name = "@cms", .group = "cms"},
+    {.name = "@topk", .group = "topk"},
+    {.name = "@tdigest", .group = "tdigest"},
     {.name = "@coordination", .group = "coordination"},
 };
 

@@ -38,6 +38,12 @@ bool gf_site_write_is_in(const struct gf_site_write *write, const char *group)
     return write->row->group && strcmp(write->row->group, group) == 0;
 }
 
+bool gf_site_write_is_of_sketch(const struct gf_site_write *write)
+{
+    return gf_site_write_is_in(write, "cf") || gf_site_write_is_in(write, "cms") ||
+           gf_site_write_is_in(write, "topk") || gf_site_write_is_in(write, "tdigest");
+}
+
 static int name_compare(const void *name, const void *entry)
 {
     return strcmp(name, *(const char *const *)entry);
@@ -272,7 +278,7 @@ enum gf_site_effect gf_site_effect_of(struct gf_site_key *key, const struct gf_s
 
     if (!verb) {
         bool edits = gf_site_write_is_in(write, "list") || gf_site_write_is_in(write, "json") ||
-                     gf_site_write_is_in(write, "bf");
+                     gf_site_write_is_in(write, "bf") || gf_site_write_is_of_sketch(write);
 
         return edits ? GF_SITE_EDITS : GF_SITE_REPLACES;
     }

@@ -46,6 +46,7 @@ uint32_t gf_site_word_find(const struct gf_site_write *write, uint32_t first, co
 
 /* gf_site_write_is_in - its row has this group. */
 bool gf_site_write_is_in(const struct gf_site_write *write, const char *group);
+bool gf_site_write_is_of_sketch(const struct gf_site_write *write);
 
 /* gf_site_write_lookup - the built-in command's entry, or NULL. Each entry of the table begins
  * with a command's name, and they are sorted by it. */

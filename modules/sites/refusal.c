@@ -9,6 +9,7 @@
 #include "modules/sites/effect.h"
 #include "modules/sites/hint.h"
 #include "modules/sites/marks.h"
+#include "modules/sketches/sizes.h"
 #include "protocol/rdb/format.h"
 
 #define STREAM "two sites cannot merge a stream"
@@ -16,6 +17,7 @@
 #define FIELDS "two sites cannot merge hash fields that expire"
 #define FLUSH "two sites cannot merge a flush or swap of a database: unlink them first"
 #define CHUNKS "two sites cannot merge a Bloom filter that is loaded in chunks: use RESTORE"
+#define CUCKOO "two sites cannot merge a cuckoo filter that is loaded in chunks: use RESTORE"
 #define LARGE "a value of this type goes to the other site whole, and must not exceed 1 MiB"
 #define LAYER                                                                                      \
     "two sites cannot merge a Bloom filter that may grow past 32 MB: use a lower EXPANSION"
@@ -167,7 +169,7 @@ static bool write_grows_whole(const struct gf_site_write *write)
         return false;
     return gf_site_write_is_in(write, "list") || gf_site_write_is_in(write, "json") ||
            gf_site_write_is_in(write, "bf") || gf_site_write_is_in(write, "search") ||
-           gf_site_write_is_in(write, "module");
+           gf_site_write_is_in(write, "module") || gf_site_write_is_of_sketch(write);
 }
 
 /* A Bloom filter has -ln(rate) / ln(2)^2 bits for each item. */
@@ -239,6 +241,17 @@ static const char *check_filter(struct gf_site_key *key, const struct gf_site_wr
     return options.count < write->count
                ? filter_refusal(key, made, write->count - options.count - 1)
                : NULL;
+}
+
+static const char *check_sketch(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    struct gf_args args = {.words = write->words, .count = write->count, .index = 2};
+    uint64_t size = gf_site_write_is_in(write, "cf")    ? gf_cuckoo_size_asked(&args)
+                    : gf_site_write_is_in(write, "cms") ? gf_count_min_size_asked(&args)
+                                                        : gf_top_k_size_asked(&args);
+
+    (void)key;
+    return size >= GF_SITE_WHOLE_SIZE_MAX ? LARGE : NULL;
 }
 
 /* ---- options ---- */
@@ -403,6 +416,12 @@ static const struct rule rules[] = {
     {.name = "BF.LOADCHUNK", .refusal = CHUNKS},
     {.name = "BF.MADD", .check = check_items},
     {.name = "BF.RESERVE", .check = check_filter},
+    {.name = "CF.INSERT", .check = check_sketch},
+    {.name = "CF.INSERTNX", .check = check_sketch},
+    {.name = "CF.LOADCHUNK", .refusal = CUCKOO},
+    {.name = "CF.RESERVE", .check = check_sketch},
+    {.name = "CMS.INITBYDIM", .check = check_sketch},
+    {.name = "CMS.INITBYPROB", .check = check_sketch},
     {.name = "COPY", .race = CONDITION, .also_races = copy_lacks_replace},
     {.name = "DECR", .check = check_sum},
     {.name = "DECRBY", .check = check_sum},
@@ -451,6 +470,7 @@ static const struct rule rules[] = {
     {.name = "SMOVE", .race = POP, .also_races = always},
     {.name = "SPOP", .race = POP, .check = check_spop},
     {.name = "SWAPDB", .refusal = FLUSH},
+    {.name = "TOPK.RESERVE", .check = check_sketch},
     {.name = "WATCH", .race = CONDITION},
     {.name = "ZADD", .race = CONDITION, .also_races = scored_has_condition},
     {.name = "ZMPOP", .race = POP},

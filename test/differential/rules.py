@@ -23,7 +23,8 @@ WORDS = ("allkeys resetkeys allchannels resetchannels +@all +@all +@all allcomma
          ">one >two <one nopass resetpass off skip-sanitize-payload +select|1 +echo|A").split()
 DATABASES = ["db=0", "db=1,0", "db=2,0,1", "db=1", "alldbs", "resetdbs", "db=x", "db=-1", "db=0,"]
 MISTAKES = ["bogus", "+bogus", "-@bogus", "#12", "%X~a", "%RR~a", "-select|1", "+config|bogus", "(on)", "!12"]
-CATEGORIES_OF_MODULES = (b"json", b"search", b"bloom", b"coordination")   # which the reference has not loaded
+CATEGORIES_OF_MODULES = (b"json", b"search", b"bloom", b"coordination",
+                         b"cuckoo", b"cms", b"topk", b"tdigest")   # which the reference has not loaded
 REQUESTS_PER_USER = 40
 
 

@@ -36,6 +36,10 @@ SAMPLES = {
     "single": ["SADD @ a"],
     "json": ['JSON.SET @ $ {"a":[1,2],"n":2,"s":"x","t":true}'],
     "bloom": ["BF.ADD @ a"],
+    "cuckoo": ["CF.INSERT @ ITEMS a a c", "CF.DEL @ c"],
+    "cms": ["CMS.INITBYDIM @ 20 2", "CMS.INCRBY @ a 1"],
+    "topk": ["TOPK.RESERVE @ 2 999 2 0.9", "TOPK.ADD @ a"],
+    "tdigest": ["TDIGEST.CREATE @", "TDIGEST.ADD @ 1 2 3"],
     "suggestions": ["FT.SUGADD @ hello 1"],
     "tree": ["REV.SET @ /a 1", "REV.LEASE @ GRANT 100000000"],
     "missing": [],
@@ -46,6 +50,15 @@ WRITTEN = f"""
 bf.add @bloom b; bf.card @bloom; bf.debug @bloom; bf.exists @bloom a; bf.info @bloom; bf.insert @bloom ITEMS b
 bf.madd @bloom a b; bf.mexists @bloom a b; bf.reserve @missing 0.01 10; bf.scandump @bloom 0
 bf.loadchunk @missing 1 %chunk
+cf.add @cuckoo b; cf.addnx @cuckoo b; cf.compact @cuckoo; cf.count @cuckoo a; cf.debug @cuckoo; cf.del @cuckoo a
+cf.exists @cuckoo a; cf.info @cuckoo; cf.insert @cuckoo ITEMS b; cf.insertnx @cuckoo ITEMS a b; cf.mexists @cuckoo a b
+cf.loadchunk @cuckoo 3 ab; cf.reserve @missing 10; cf.scandump @cuckoo 0
+cms.incrby @cms b 2; cms.info @cms; cms.initbydim @missing 9 2; cms.initbyprob @missing 0.1 0.1; cms.query @cms a
+cms.merge @cms 2 @cms @cms WEIGHTS 1 2; topk.add @topk b; topk.count @topk a; topk.incrby @topk b 2; topk.info @topk
+topk.list @topk; topk.query @topk a; topk.reserve @missing 3; tdigest.add @tdigest 4; tdigest.byrank @tdigest 1
+tdigest.byrevrank @tdigest 1; tdigest.cdf @tdigest 2; tdigest.create @missing; tdigest.info @tdigest; tdigest.max @tdigest
+tdigest.merge @missing 2 @tdigest @tdigest; tdigest.min @tdigest; tdigest.quantile @tdigest 0.5; tdigest.rank @tdigest 2
+tdigest.reset @tdigest; tdigest.revrank @tdigest 2; tdigest.trimmed_mean @tdigest 0 1
 ft.sugadd @suggestions help 1; ft.sugdel @suggestions hello; ft.sugget @suggestions he; ft.suglen @suggestions
 json.arrappend @json $.a 3; json.arrindex @json $.a 2; json.arrinsert @json $.a 0 3; json.arrlen @json $.a
 json.arrpop @json $.a; json.arrtrim @json $.a 0 0; json.clear @json $.a; json.debug|memory @json; json.del @json $.a

@@ -35,6 +35,10 @@ static bool has_later_type(const struct gf_bytes *words, uint32_t count)
 
 /* A row can go once `oldest` has reached it. */
 static const struct gf_novelty novelties[] = {
+    {.name = "cf.", .version = 4},
+    {.name = "cms.", .version = 4},
+    {.name = "topk.", .version = 4},
+    {.name = "tdigest.", .version = 4},
     {.name = "feed.create", .version = 4, .applies = has_maxsize},
     {.name = "restore", .version = 4, .applies = has_later_type},
     {.name = "restore-asking", .version = 4, .applies = has_later_type},

@@ -19,14 +19,14 @@ static const char foreign[] =
     "ft.dictdump ft.explaincli ft.get ft.mget ft.profile ft.spellcheck "
     "ft.synadd ft._aliasaddifnx "
     "ft._aliasdelifx ft._alterifnx ft._createifnx ft._debug ft._dropifx ft._dropindexifx "
-    "bf.load _ft.* cf.* cms.* graph.* rg.* search.* tdigest.* timeseries.* topk.* ts.* tfcall "
+    "bf.load _ft.* graph.* rg.* search.* timeseries.* ts.* tfcall "
     "tfcallasync tfunction tfunction|* "
-    "@array @cms @cuckoo @tdigest @timeseries @topk @vectorset ";
+    "@array @timeseries @vectorset ";
 
 static const char once_free[] =
     "archive clusterscan commandlog delex delifeq digest hotkeys increx migrate msetex "
     "pfselftest psync replconf sync xackdel xcfgset xdelex xidmprecord xnack bf.* ft.* json.* "
-    "rev.* ";
+    "rev.* cf.* cms.* tdigest.* topk.* ";
 
 static bool is_among(const char *patterns, struct gf_bytes name)
 {

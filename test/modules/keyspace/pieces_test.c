@@ -274,6 +274,39 @@ Test(pieces, string_is_what_it_was_at_the_last_piece)
     });
 }
 
+Test(pieces, cuckoo_filter_is_what_it_was_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("CF.INSERT k CAPACITY 512 ITEMS ## ## ## ## ## ## ## ## ## ##"),
+        .changes = COMMANDS("CF.INSERT k ITEMS ## ## ## ## ## ## ## ##", "CF.DEL k ##",
+                            "CF.LOADCHUNK k # @", "CF.LOADCHUNK k # \"\\x00\\x00\""),
+    });
+}
+
+Test(pieces, count_min_sketch_is_what_it_was_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("CMS.INITBYDIM k 9?? 3", "CMS.INITBYDIM k 7??? 2", "CMS.INCRBY k # #"),
+        .changes = COMMANDS("CMS.INCRBY k ## # ## ##"),
+    });
+}
+
+Test(pieces, top_k_is_what_it_was_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("TOPK.RESERVE k 4? 3? 2 0.9", "TOPK.ADD k # @ #"),
+        .changes = COMMANDS("TOPK.ADD k # @", "TOPK.INCRBY k # # @ 1?"),
+    });
+}
+
+Test(pieces, t_digest_is_what_it_was_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("TDIGEST.CREATE k COMPRESSION 9?", "TDIGEST.ADD k # # # # # # # #"),
+        .changes = COMMANDS("TDIGEST.ADD k # # # # # # # # # # # # # # # # # # # # # # # # ##"),
+    });
+}
+
 Test(pieces, bloom_filter_is_what_it_was_at_the_last_piece)
 {
     script_run(&(struct script){

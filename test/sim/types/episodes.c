@@ -259,6 +259,9 @@ static void trial_play(struct sim_trial *trial, const struct episode *episode)
     if (trial->type->id == GF_TYPE_REVISIONS &&
         (trial->fate == SIM_EVICTED || episode->copies == 1))
         return; /* a tree is never evicted, and a cache has none */
+    if (episode->play == replica_play && trial->type->id >= GF_TYPE_SERIES &&
+        trial->type->id <= GF_TYPE_T_DIGEST)
+        return; /* without an RDB form, it drops the replica */
     for (uint32_t attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         trial->number++;
         sim_cluster_say(cluster, "TRIAL %u: %s, fate %d", trial->number, trial->type->name,

@@ -1,6 +1,8 @@
 /* See samples.h. */
 #include "sim/types/samples.h"
 
+#include <stdio.h>
+
 #include "modules/keyspace/type.h"
 
 static const struct {
@@ -23,9 +25,42 @@ static const struct {
     {"tally", "TALLY.ADD", "", " 1", 50},
 };
 
+/* A sketch must be made first. Its options leave nothing to chance. */
+static const struct {
+    const char *type;
+    const char *make, *options;
+    const char *command, *before;
+    uint32_t count; /* of numbers in a sample */
+} sketches[] = {
+    {"MBbloomCF", "CF.RESERVE", "16 BUCKETSIZE 8 EXPANSION 512", "CF.INSERT", "ITEMS", 14},
+    {"CMSk-TYPE", "CMS.INITBYDIM", "500 3", "CMS.INCRBY", "", 8},
+    {"TopK-TYPE", "TOPK.RESERVE", "9 500 2 1e-99", "TOPK.ADD", "", 4},
+    {"TDIS-TYPE", "TDIGEST.CREATE", "COMPRESSION 200", "TDIGEST.ADD", "", 20},
+};
+
+static bool sketch_add(struct sim_probe *probe, const struct gf_type *type, const char *key,
+                       uint32_t number)
+{
+    char words[128] = "";
+    size_t i = 0;
+
+    while (i < GF_COUNT(sketches) && strcmp(sketches[i].type, type->name) != 0)
+        i++;
+    if (i == GF_COUNT(sketches))
+        return false;
+    if (number == 0)
+        sim_probe_send(probe, "%s %s %s", sketches[i].make, key, sketches[i].options);
+    for (uint32_t k = 0; k < sketches[i].count; k++)
+        snprintf(words + strlen(words), sizeof(words) - strlen(words), " %u", 100 * number + k + 1);
+    sim_probe_send(probe, "%s %s %s%s", sketches[i].command, key, sketches[i].before, words);
+    return true;
+}
+
 void sim_sample_add(struct sim_probe *probe, const struct gf_type *type, const char *key,
                     uint32_t number)
 {
+    if (sketch_add(probe, type, key, number))
+        return;
     for (size_t i = 0; i < GF_COUNT(samples); i++) {
         if (strcmp(samples[i].type, type->name) != 0)
             continue;

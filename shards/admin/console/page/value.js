@@ -12,7 +12,9 @@ const DOCUMENT_BYTES = 262144;
 // read(ask, at, length) returns the page that begins at `at`, and where the next one does. The
 // first begins at 0. ask(command, ...words) runs a command on the key.
 // A type with content(ask, at, show) lays itself out, and calls show(at) to turn to another page.
-export const TYPES = {
+export const facts = command => ({ content: async ask => [table(['Sketch', '>Value'], inPairs(await ask(command)))] });
+
+const TYPES = {
   string: {
     length: 'STRLEN',
     unit: ['byte'],
@@ -80,6 +82,15 @@ export const TYPES = {
     unit: ['item'],
     async read(ask) {
       return [table(['Filter', '>Value'], inPairs((await ask('BF.INFO')).map(it => it ?? 'none')))];
+    },
+  },
+  MBbloomCF: facts('CF.INFO'),
+  'CMSk-TYPE': facts('CMS.INFO'),
+  'TDIS-TYPE': facts('TDIGEST.INFO'),
+  'TopK-TYPE': {
+    async content(ask) {
+      const top = (await ask('TOPK.LIST', 'WITHCOUNT')).slice(0, 2 * PAGE_ITEMS);
+      return [table(['Most frequent', '>Count'], inPairs(top).map(([item, count]) => [cell(item), count]))];
     },
   },
   trietype0: {
