@@ -236,6 +236,8 @@ class Whole(Case):
                     ("XADD", "stream", "1-1", "a", 1), ("XGROUP", "CREATE", "stream", "group", 0),
                     ("XREADGROUP", "GROUP", "group", "reader", "STREAMS", "stream", ">"),
                     ("JSON.SET", "json", "$", '{"a":[1,2.5]}'), ("BF.ADD", "bloom", "a"),
+                    ("CF.ADD", "cuckoo", "a"), ("CMS.INITBYDIM", "counts", 9, 2), ("CMS.INCRBY", "counts", "a", 1),
+                    ("TOPK.RESERVE", "top", 2), ("TOPK.ADD", "top", "a"), ("TDIGEST.CREATE", "t"), ("TDIGEST.ADD", "t", 1),
                     *(("FT.SUGADD", "large dictionary", i, i / 3, "PAYLOAD", it) for i, it in enumerate([*large, ""])),
                     ("REV.SET", "tree", "/path", "value"), ("SET", "gone", 1, "PX", 1), ("SELECT", 15),
                     ("SADD", "set", 1, "a"), ("RPUSH", "large list", *large), ("PEXPIREAT", "large list", FAR_MS),

@@ -220,6 +220,16 @@ class OneNode(BrowserCase):
         self.click("#key-list", "filter")
         self.sees("#key", "Capacity", "2 items")
 
+    def test_sketches(self):
+        self.call("CMS.INITBYDIM", "views", 321, 2)
+        self.call("TOPK.RESERVE", "pages", 3)
+        self.call("TOPK.ADD", "pages", "herring")
+        self.open(self.port, "keys")
+        self.click("#key-list", "views")
+        self.sees("#key", "width", "321")
+        self.click("#key-list", "pages")
+        self.sees("#key", "herring")
+
     def test_long_values_and_lists_come_in_pages(self):
         self.call("SELECT", 3)
         self.call("MSET", *(word for i in range(1000) for word in (f"key:{i}", i)))

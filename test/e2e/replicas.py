@@ -303,7 +303,8 @@ class Refusals(Case):
                 ("fields that expire", ("HSETEX", "h", "EX", 9999, "FIELDS", 1, "f", "v")),
                 ("beyond export-databases", ("SELECT", 16), ("SET", "k", 1)),
                 ("Redis lacks", ("FUNCTION", "LOAD", LIBRARY.format("f").replace("redis.", "server."))),
-                ("Redis cannot hold", ("TALLY.ADD", "t", "apples", 3))):
+                ("Redis cannot hold", ("TALLY.ADD", "t", "apples", 3)),
+                ("'pages'", ("TOPK.RESERVE", "pages", 3))):
             master = self.start("--databases", 17, "--load-module", tally)
             link = self.ask(master)
             self.snapshot(link)

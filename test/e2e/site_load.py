@@ -34,6 +34,7 @@ WRITES = {
              "BLMOVE K K LEFT LEFT 0.01"),
     "json": ("JSON.SET K $ [1]", "JSON.ARRAPPEND K $ N", "JSON.DEL K $[0]", "JSON.MSET K $ [2] K $ [3]"),
     "bloom": ("BF.ADD K M",),
+    "sketches": ("CF.ADD K M", "CF.DEL K M", "CF.INSERTNX K ITEMS M M"),
     "hll": ("PFADD K M", "PFMERGE K K", "PFCOUNT K"),
 }
 GENERIC = ("DEL K", "UNLINK K K", "PEXPIRE K T", "PERSIST K", "RENAME K K", "COPY K K REPLACE")

@@ -103,6 +103,32 @@ for (const RESP of [2, 3]) {
       await gives(ft.sugDel("names", "Hake"), 1);
     });
 
+    test("sketches", async () => {
+      const { cf, cms, topK, tDigest } = client;
+      await gives(cf.reserve("filter", 4, { BUCKETSIZE: 2 }), "OK");
+      await gives(cf.scanDump("filter", 0), { iterator: 0, chunk: null });
+      await gives(cf.insert("filter", ["a", "a"]), [true, true]);
+      await gives(cf.insertNX("filter", ["a", "b"]), [0, 1]);
+      await gives(cf.del("filter", "a"), true);
+      await gives(cf.count("filter", "a"), 1);
+      await gives((await cf.info("filter"))["Number of items deleted"], 1);
+      await gives(cms.initByProb("views", 0.001, 0.01), "OK");
+      await gives(cms.incrBy("views", { item: "a", incrementBy: 2 }), [2]);
+      await gives(cms.merge("views", [{ name: "views", weight: 3 }]), "OK");
+      await gives(cms.info("views"), { width: 2000, depth: 7, count: 6 });
+      await gives(topK.reserve("top", 1), "OK");
+      await gives(topK.add("top", ["a", "b", "b"]), [null, "a", null]);
+      await gives(topK.query("top", ["a", "b"]), [false, true]);
+      await gives(topK.listWithCount("top"), [{ item: "b", count: 2 }]);
+      await gives(topK.info("top"), { k: 1, width: 8, depth: 7, decay: 0.9 });
+      await gives(tDigest.create("times"), "OK");
+      await gives(tDigest.trimmedMean("times", 0, 1), NaN);
+      await gives(tDigest.add("times", [1, 2, 3]), "OK");
+      await gives(tDigest.merge("all", "times", { COMPRESSION: 50 }), "OK");
+      await gives(tDigest.byRevRank("all", [0, 3]), [3, -Infinity]);
+      await gives((await tDigest.info("all")).Observations, 3);
+    });
+
     test("bloom", async () => {
       await gives(bf.reserve("seen", 0.001, 100), "OK");
       await gives(bf.add("seen", "a"), true);
