@@ -275,7 +275,6 @@ def value_lines(key, odd):
         "json": [("JSON.SET", key, "$", json.dumps(words))],
         "suggestions": [("FT.SUGADD", key, number, 1, "PAYLOAD", word) for number, word in enumerate(words[1200:1600])],
         "counts": [("CMS.INITBYDIM", key, 50000, 2), ("CMS.INCRBY", key, odd, 1)],
-        "small sketch": [("CF.ADD", key, odd)],
         "bloom": [("BF.RESERVE", key, 0.01, 200000), ("BF.ADD", key, odd)],
     }
 

@@ -304,7 +304,7 @@ class Refusals(Case):
                 ("beyond export-databases", ("SELECT", 16), ("SET", "k", 1)),
                 ("Redis lacks", ("FUNCTION", "LOAD", LIBRARY.format("f").replace("redis.", "server."))),
                 ("Redis cannot hold", ("TALLY.ADD", "t", "apples", 3)),
-                ("'pages'", ("TOPK.RESERVE", "pages", 3))):
+                ("Redis cannot hold", ("TOPK.RESERVE", "pages", 3))):
             master = self.start("--databases", 17, "--load-module", tally)
             link = self.ask(master)
             self.snapshot(link)

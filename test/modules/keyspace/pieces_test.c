@@ -291,6 +291,21 @@ Test(pieces, count_min_sketch_is_what_it_was_at_the_last_piece)
     });
 }
 
+/* digest.c has no case for this type. Its counters change, and nothing else does. */
+Test(pieces, parts_of_a_later_type_show_one_changed_element)
+{
+    uint64_t digest;
+
+    (void)exec_run(&fixture, "CMS.INITBYDIM k 100000 1");
+    (void)exec_run(&fixture, "CMS.INCRBY k a 1");
+    cr_assert_gt(gf_digest_cost(&fixture.context, exec_find(&fixture, "k")), GF_DIGEST_COST_MAX);
+    digest = parts_digest();
+    (void)exec_run(&fixture, "DEL k");
+    (void)exec_run(&fixture, "CMS.INITBYDIM k 100000 1");
+    (void)exec_run(&fixture, "CMS.INCRBY k b 1");
+    cr_expect_neq(parts_digest(), digest);
+}
+
 Test(pieces, top_k_is_what_it_was_at_the_last_piece)
 {
     script_run(&(struct script){

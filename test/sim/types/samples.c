@@ -32,7 +32,7 @@ static const struct {
     const char *command, *before;
     uint32_t count; /* of numbers in a sample */
 } sketches[] = {
-    {"MBbloomCF", "CF.RESERVE", "16 BUCKETSIZE 8 EXPANSION 512", "CF.INSERT", "ITEMS", 14},
+    {"MBbloomCF", "CF.RESERVE", "16 BUCKETSIZE 8 EXPANSION 512", "CF.INSERT", " ITEMS", 14},
     {"CMSk-TYPE", "CMS.INITBYDIM", "500 3", "CMS.INCRBY", "", 8},
     {"TopK-TYPE", "TOPK.RESERVE", "9 500 2 1e-99", "TOPK.ADD", "", 4},
     {"TDIS-TYPE", "TDIGEST.CREATE", "COMPRESSION 200", "TDIGEST.ADD", "", 20},
@@ -52,7 +52,7 @@ static bool sketch_add(struct sim_probe *probe, const struct gf_type *type, cons
         sim_probe_send(probe, "%s %s %s", sketches[i].make, key, sketches[i].options);
     for (uint32_t k = 0; k < sketches[i].count; k++)
         snprintf(words + strlen(words), sizeof(words) - strlen(words), " %u", 100 * number + k + 1);
-    sim_probe_send(probe, "%s %s %s%s", sketches[i].command, key, sketches[i].before, words);
+    sim_probe_send(probe, "%s %s%s%s", sketches[i].command, key, sketches[i].before, words);
     return true;
 }
 
