@@ -78,10 +78,10 @@ void gf_sketch_lose_tap(struct gf_sketch *sketch);
 /* ---- the functions of the types -------------------------------------------------------------- */
 
 const char *gf_sketch_encoding_name(const struct gf_object *object);
-bool gf_sketch_free_slice(void *sketch, uint64_t budget);
-uint64_t gf_sketch_length(const void *sketch);
-size_t gf_sketch_memory(const void *sketch, uint64_t samples, struct gf_pace *pace);
-void *gf_sketch_copy(const void *sketch, struct gf_pace *pace);
+bool gf_sketch_free_slice(void *value, uint64_t budget);
+uint64_t gf_sketch_length(const void *value);
+size_t gf_sketch_memory(const void *value, uint64_t samples, struct gf_pace *pace);
+void *gf_sketch_copy(const void *value, struct gf_pace *pace);
 uint64_t gf_sketch_digest(const struct gf_object *object, uint64_t seed);
 void gf_sketch_save(const struct gf_object *object, struct gf_saver *saver);
 bool gf_sketch_load(const struct gf_sketch_kind *kind, struct gf_loader *loader,

@@ -355,11 +355,11 @@ class OneLeader(Case):
         self.until(lambda: self.logged("counts unchecked") == 1)
 
     def test_one_element_of_any_type_is_found(self):
-        self.form("--partitions", 16)
+        self.form("--partitions", 32)   # at least one for each kind
         node, tags = self.cluster[0], {}
-        for tag in map(str, range(100)):
-            tags.setdefault(binascii.crc_hqx(tag.encode(), 0) % 16384 // 1024, "{" + tag + "}")
-        kinds = list(zip(value_lines("", ""), tags.values()))
+        for tag in map(str, range(1000)):
+            tags.setdefault(binascii.crc_hqx(tag.encode(), 0) % 16384 // 512, "{" + tag + "}")
+        kinds = [(kind, tags[number]) for number, kind in enumerate(value_lines("", ""))]
         for kind, tag in kinds:
             self.send(node, *value_lines(tag + "key", "one")[kind], *value_lines(tag + "draft", "two")[kind])
         self.send(node, "SET brief v PX 50", *value_lines("fields", "one")["hash"],
