@@ -143,6 +143,7 @@ set(GF_MODULE_HEADERS
   modules/keyspace/eviction_policy.h
   modules/keyspace/object.h modules/keyspace/piece_type.h modules/keyspace/table.h
   modules/keyspace/observer.h modules/keyspace/type.h
+  core/list.h modules/calls.h
 )
 # Installed paths name no room, so that a header can move without breaking anybody's module.
 foreach(header IN LISTS GF_MODULE_HEADERS)

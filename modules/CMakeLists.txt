@@ -369,6 +369,7 @@ gf_library(modules
   shapes/packed.c
   shapes/rows.c
 
+  calls.c
   exec.c
   registry.c
   registry_change.c
@@ -384,6 +385,7 @@ gf_library(modules
   keyspace/ghosts.c
   keyspace/heap.c
   keyspace/keyspace.c
+  keyspace/links.c
   keyspace/merit.c
   keyspace/object.c
   keyspace/observer.c

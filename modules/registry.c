@@ -14,6 +14,7 @@
 #include "core/assert.h"
 #include "core/error.h"
 #include "core/random.h"
+#include "modules/calls.h"
 #include "modules/keyspace/object.h"
 #include "modules/registry_check.h"
 #include "modules/registry_parts.h"
@@ -138,12 +139,31 @@ static void seed_place(struct gf_registry *registry, uint64_t seed)
     registry->seed = seed;
 }
 
+static bool is_internal(const struct gf_registry *registry, uint32_t index)
+{
+    return registry->rows[registry->tops[index]].more_flags & GF_INTERNAL;
+}
+
+/* They come last, where no listing reaches. The others keep their order. */
+static void internal_rows_hide(struct gf_registry *registry)
+{
+    for (uint32_t i = 0, listed = 0; i < registry->count; i++) {
+        uint32_t top = registry->tops[i];
+
+        if (is_internal(registry, i))
+            continue;
+        registry->tops[i] = registry->tops[listed];
+        registry->tops[listed++] = top;
+    }
+}
+
 /* Names are unique and their keys differ (the check says so), so some seed separates them. */
 static void registry_place_names(struct gf_registry *registry)
 {
     uint64_t *mixed = gf_alloc(GF_MEMORY_OTHER, registry->shared->capacity * sizeof(*mixed));
     uint64_t state = registry->count;
 
+    internal_rows_hide(registry);
     for (uint32_t i = 0; i < registry->count; i++) {
         struct gf_bytes name = gf_bytes_of(registry->rows[registry->tops[i]].name);
 
@@ -331,7 +351,11 @@ const struct gf_command *gf_registry_find_words(const struct gf_registry *regist
 
 uint32_t gf_registry_count(const struct gf_registry *registry)
 {
-    return registry->count;
+    uint32_t count = registry->count;
+
+    while (count > 0 && is_internal(registry, count - 1))
+        count--;
+    return count;
 }
 
 const struct gf_command *gf_registry_at(const struct gf_registry *registry, uint32_t index)

@@ -5,6 +5,7 @@
 
 #include "core/assert.h"
 #include "core/error.h"
+#include "modules/calls.h"
 #include "modules/keyspace/object.h"
 #include "modules/keyspace/observer.h"
 #include "modules/registry.h"
@@ -18,7 +19,7 @@ static const char *const groups[] = {
     "generic",      "string",       "list",       "set",       "sorted-set",  "hash",    "pubsub",
     "server",       "transactions", "connection", "scripting", "hyperloglog", "cluster", "geo",
     "stream",       "bitmap",       "module",     "sentinel",  "json",        "search",  "bf",
-    "coordination", "cf",           "cms",        "topk",      "tdigest",
+    "coordination", "cf",           "cms",        "topk",      "tdigest", "timeseries",
 };
 
 static bool group_is_known(const char *group)
@@ -84,6 +85,11 @@ static const char *flags_complaint(const struct gf_command *row)
         return "merge without keys";
     if (row->merge == GF_MERGE_KEYS && row->key_first == 0)
         return "GF_MERGE_KEYS needs key_first";
+    if ((row->more_flags & GF_CALLS) && ((row->flags & (GF_BLOCKING | GF_ALL_KEYS | GF_HOME)) ||
+                                         (!keyed && !(row->flags & GF_READ))))
+        return "GF_CALLS needs keys or GF_READ, and neither blocks nor has GF_ALL_KEYS";
+    if ((row->more_flags & GF_INTERNAL) && !(row->flags & GF_DISABLED))
+        return "GF_INTERNAL needs GF_DISABLED";
     if (keyed && (row->flags & (GF_WRITE | GF_READ | GF_HOME)) == 0)
         return "keys need GF_WRITE, GF_READ or GF_HOME";
     return NULL;

@@ -421,6 +421,7 @@ gf_library(shards
   execution/run/source_mode.c
 
   execution/requests/answer.c
+  execution/requests/calling.c
   execution/requests/pipeline.c
   execution/requests/plan.c
   execution/requests/request_pool.c

@@ -8,6 +8,7 @@
 #include "core/assert.h"
 #include "modules/keyspace/disposal.h"
 #include "modules/keyspace/keyspace_parts.h"
+#include "modules/keyspace/links.h"
 #include "modules/keyspace/type.h"
 
 #define FREE_STEP 16u /* elements of one call of gf_type.free_slice */
@@ -18,9 +19,22 @@ struct retired {
     void *value;
 };
 
+/* All cores read the links, so they share no cache line with what the heap's own core writes. */
+struct heap_with_links {
+    struct gf_heap heap;
+    char before[64];
+    struct gf_links links;
+    char behind[64];
+};
+
+struct gf_links *gf_heap_links(struct gf_heap *heap)
+{
+    return &gf_container(heap, struct heap_with_links, heap)->links;
+}
+
 struct gf_heap *gf_heap_create(struct gf_pages *pages)
 {
-    struct gf_heap *heap = gf_alloc_zero(GF_MEMORY_DATA, sizeof(*heap));
+    struct gf_heap *heap = gf_alloc_zero(GF_MEMORY_DATA, sizeof(struct heap_with_links));
 
     heap->pages_owned = pages == NULL;
     heap->pages = pages ? pages : gf_pages_create();
@@ -39,6 +53,7 @@ void gf_heap_destroy(struct gf_heap *heap)
     while (gf_heap_free_slice(heap, UINT32_MAX))
         continue;
     gf_slab_deinit(&heap->slab);
+    gf_links_deinit(gf_heap_links(heap));
     if (heap->pages_owned)
         gf_pages_destroy(heap->pages);
     gf_free(GF_MEMORY_DATA, heap);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "modules/keyspace/keyspace_parts.h"
+#include "modules/keyspace/links.h"
 #include "modules/keyspace/rewind.h"
 
 struct attachment {
@@ -95,6 +96,8 @@ void gf_keyspace_heed(struct gf_keyspace *keyspace, struct gf_object *object, in
         keyspace->unevictable_counts[gf_object_expire_ms(object) != 0] += (uint64_t)count;
     if (gf_object_type(object) == GF_TYPE_REVISIONS)
         gf_rewind_watch(gf_object_pointer(object), count > 0 ? &keyspace->rewinds_count : NULL);
+    if (count > 0 && gf_type_may_link(gf_object_type(object)))
+        gf_links_note(keyspace, object);
     if (attachments_count(keyspace) > 0)
         gf_keyspace_changed(keyspace, object);
 }
@@ -109,7 +112,8 @@ void gf_rewind_keyspace(struct gf_keyspace *keyspace)
 
 static uint8_t heeds_of(const struct gf_object *object, uint32_t types)
 {
-    if (gf_object_goes(object) || gf_object_is_unevictable(object))
+    if (gf_object_goes(object) || gf_object_is_unevictable(object) ||
+        gf_type_may_link(gf_object_type(object)))
         return GF_HEED_NEW | GF_HEED_KNOWN;
     if (!(types >> gf_object_type(object) & 1))
         return 0;
@@ -179,12 +183,15 @@ void gf_keyspace_begin_observers(struct gf_keyspace *keyspace)
 {
     const struct gf_heap *heap = keyspace->heap;
     const uint8_t first_going = gf_object_form(&(struct gf_object){.encoding = GF_ENCODING_GOES});
-    const struct gf_object tree = {.type = GF_TYPE_STREAM,
-                                   .encoding = GF_TYPE_REVISIONS - (GF_TYPES_MAX - 1)};
 
     GF_ASSERT(first_going == sizeof(keyspace->heeds) / 2);
     memset(keyspace->heeds + first_going, GF_HEED_NEW | GF_HEED_KNOWN, first_going);
-    keyspace->heeds[gf_object_form(&tree)] = heeds_of(&tree, 0);
+    for (uint32_t id = GF_TYPES_MAX; id < GF_TYPE_IDS; id++) {
+        const struct gf_object object = {.type = GF_TYPE_STREAM,
+                                         .encoding = (id - (GF_TYPES_MAX - 1)) & 15u};
+
+        keyspace->heeds[gf_object_form(&object)] = heeds_of(&object, 0);
+    }
     for (uint32_t i = 0; i < heap->observers_count; i++)
         gf_observer_attach(heap->observers[i], keyspace, heap->observers[i]->create());
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "modules/calls.h"
 #include "modules/registry.h"
 #include "modules/row.h"
 #include "modules/trait.h"
@@ -206,7 +207,7 @@ static const struct gf_command *command_find(const struct gf_registry *registry,
                       ? gf_registry_find_words(registry, words, 2, &container)
                       : NULL;
     if (!command || command->find_keys || command->finds_more ||
-        (command->flags & (GF_ALL_KEYS | GF_CURSOR)))
+        (command->flags & (GF_ALL_KEYS | GF_CURSOR)) || (command->more_flags & GF_CALLS))
         return NULL;
     return command;
 }

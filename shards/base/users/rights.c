@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "core/text.h"
+#include "modules/calls.h"
 #include "modules/command/category.h"
 #include "modules/registry.h"
 #include "modules/trait.h"
@@ -285,7 +286,8 @@ struct gf_denial gf_rights_check(struct gf_user *user, const struct gf_rights_re
     uint32_t first = (uint32_t)r->command->key_first;
     struct gf_denial told;
 
-    if (first < r->words_count && gf_rights_allow_quickly(user, row_id, r->words[first]))
+    if ((first < r->words_count && gf_rights_allow_quickly(user, row_id, r->words[first])) ||
+        (r->command->more_flags & GF_INTERNAL)) /* another node has checked its caller */
         return ALLOWED;
     told = selector_check(&user->selectors[0], r);
     user->is_quick[row_id] = user->prefix.data && user->selectors[0].verdicts[row_id] == ALWAYS &&

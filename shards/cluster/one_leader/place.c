@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "modules/calls.h"
 #include "modules/module.h"
 #include "modules/row.h"
 #include "modules/trait.h"
@@ -234,7 +235,8 @@ static enum gf_place of_read(const struct request *r)
         return GF_PLACE_LEADER; /* only the leader sees the reads of all clients */
     if (flags & GF_ADMIN)
         return GF_PLACE_OWN_DATA; /* DEBUG DIGEST */
-    if ((flags & (GF_HOME | GF_BLOCKING)) || r->conn->upstream_state != 0)
+    if ((flags & (GF_HOME | GF_BLOCKING)) || r->conn->upstream_state != 0 ||
+        gf_command_may_call(r->command, r->words, r->count))
         return GF_PLACE_LEADER;
     if (gf_conn_sees_one_core(r->conn) && (flags & (GF_ALL_KEYS | GF_CURSOR)))
         return GF_PLACE_OWN_DATA; /* the leader may not have such a core */

@@ -2,6 +2,7 @@
 #include "shards/cluster/routing/calls.h"
 
 #include "core/alloc.h"
+#include "modules/calls.h"
 #include "modules/registry.h"
 #include "modules/trait.h"
 #include "shards/base/placement/directory.h"
@@ -50,7 +51,7 @@ static bool part_fits(enum gf_merge kind, struct gf_bytes part, struct gf_bytes 
     while (kind == GF_MERGE_KEYS && fits && rest.size > 0) {
         struct gf_bytes element = gf_resp_next(&rest);
 
-        fits = gf_resp_is(element, '$') || is_short_line(element);
+        fits = gf_resp_is(element, '$') || gf_resp_is(element, '-') || is_short_line(element);
     }
     return fits && (kind != GF_MERGE_KEYS || gf_resp_count(part) == keys_count);
 }
@@ -300,7 +301,8 @@ static struct gf_party *party_of_queued(const struct gf_coordinator *c, const st
     struct gf_party *party;
     struct gf_keys keys;
 
-    if ((call->command->flags & GF_HOME) || needs_all_keys(call) || finds_more(call))
+    if ((call->command->flags & GF_HOME) || needs_all_keys(call) || finds_more(call) ||
+        gf_command_may_call(call->command, call->words, call->words_count))
         return NULL;
     gf_keys_init(&keys, call->command, call->words, call->words_count);
     party = keys.count > 0 ? party_of_all(c, call, &keys) : NULL;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "modules/arguments/scan.h"
+#include "modules/calls.h"
 #include "modules/trait.h"
 #include "shards/base/placement/directory.h"
 #include "shards/cluster/routing/announcement.h"
@@ -191,6 +192,8 @@ static enum gf_admission_verdict route_on_keys(const struct request *r,
 
     if ((r->command->flags & GF_BLOCKING) && conn->requests_count > 0)
         return gf_spread_drain(conn); /* also here: it may be sent away while it waits */
+    if (where->is_several && gf_command_may_call(r->command, r->words, r->count))
+        return not_here(r, where); /* it becomes a job over nodes */
     if (may_split && gf_writes_take(conn, r->command, r->words, r->count))
         return added(r, gf_writes_add(conn, r->command, r->words, r->count));
     if (has_writes(conn))

@@ -27,6 +27,7 @@
 #include "shards/cluster/routing/session_calls.h"
 #include "shards/cluster/routing/state.h"
 #include "shards/cluster/routing/testimony.h"
+#include "shards/cluster/routing/walk.h"
 #include "shards/cluster/routing/watches.h"
 #include "shards/cluster/routing/admin_request.h"
 #include "shards/cluster/routing/writes.h"
@@ -45,6 +46,7 @@ static const struct gf_over_nodes_hooks over_nodes_hooks = {
     .say_busy = gf_coordinator_say_busy,
     .on_keys = gf_calls_on_keys,
     .on_conn = gf_session_call_on_conn,
+    .read_alone = gf_walk_read_alone,
 };
 
 static const struct {

@@ -6,6 +6,7 @@
 #include "shards/base/placement/directory.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/routing/calls.h"
+#include "shards/cluster/routing/coordinator.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -190,4 +191,12 @@ enum gf_txn_verdict gf_walk_run(struct gf_batch *batch, struct gf_job *job)
     if (call.command->flags & GF_CURSOR)
         return scan_run(batch, &call);
     return gf_bytes_is(call.words[0], "DBSIZE") ? count_run(batch, &call) : gather(batch, &call);
+}
+
+enum gf_txn_verdict gf_walk_read_alone(struct gf_batch *batch, struct gf_call *call)
+{
+    if (call->command->flags & GF_ALL_KEYS)
+        return gather(batch, call);
+    gf_coordinator_begin(batch, false)->only_reads = true;
+    return gf_coordinator_end(batch, gf_call_on_keys(batch, call));
 }

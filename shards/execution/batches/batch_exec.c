@@ -41,7 +41,7 @@ bool gf_batching_takes_exec(const struct gf_transaction *transaction)
     uint32_t words_count = 0;
 
     if (transaction->commands_count == 0 || transaction->size > EXEC_SIZE_MAX ||
-        !gf_list_empty(&transaction->watches))
+        transaction->has_scripts || !gf_list_empty(&transaction->watches))
         return false;
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
         words_count += transaction->commands[i].words_count;

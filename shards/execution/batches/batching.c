@@ -7,6 +7,7 @@
 #include "shards/execution/batches/batch_intents.h"
 #include "shards/execution/batches/order.h"
 #include "shards/execution/jobs/job_fiber.h"
+#include "shards/execution/requests/calling.h"
 #include "shards/execution/run/execute.h"
 #include "shards/execution/transactions/transaction.h"
 #include "shards/server.h"
@@ -260,11 +261,14 @@ bool gf_batching_has_room(const struct gf_worker *worker, uint16_t core)
 
 bool gf_batch_admits(const struct gf_conn *conn, const struct gf_ahead *ahead)
 {
-    return ahead->parsed.words_count <= GF_BATCH_WORDS_MAX &&
-           (gf_admit_may_skip(conn->worker->attention | conn->attention, ahead->command,
-                              ahead->parsed.words_count) ||
-            conn->worker->request_hooks->admit_user(
-                conn, ahead, &conn->worker->words.items[ahead->parsed.words_first]));
+    const struct gf_worker *worker = conn->worker;
+    const struct gf_bytes *words = &worker->words.items[ahead->parsed.words_first];
+    uint32_t count = ahead->parsed.words_count;
+
+    return count <= GF_BATCH_WORDS_MAX &&
+           (gf_admit_may_skip(worker->attention | conn->attention, ahead->command, count) ||
+            worker->request_hooks->admit_user(conn, ahead, words)) &&
+           (ahead->located || !gf_calling_is_needed(worker, ahead->command, words, count));
 }
 
 static bool one_key_may_join(struct gf_conn *conn, const struct gf_ahead *ahead, bool is_strict)

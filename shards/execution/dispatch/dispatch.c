@@ -26,6 +26,7 @@
 #include "shards/execution/dispatch/route.h"
 #include "shards/execution/dispatch/session.h"
 #include "shards/execution/requests/answer.h"
+#include "shards/execution/requests/calling.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/waves.h"
 #include "shards/execution/run/execute.h"
@@ -51,6 +52,20 @@ static bool names_one_key(const struct gf_command *command, uint32_t words_count
            !command->find_keys && !(command->flags & (GF_BLOCKING | GF_SLICED));
 }
 
+/* A command on a key with links becomes a job. Without its place, it goes to gf_route. */
+static __attribute__((noinline)) void ahead_check_links(const struct gf_worker *worker,
+                                                        struct gf_ahead *ahead,
+                                                        const struct gf_bytes *words)
+{
+    if (worker->homes[ahead->partition] == GF_NOT_HERE ||
+        ((ahead->command->more_flags & GF_CALLS_IF_LINKED) &&
+         !gf_calling_may_link(worker, ahead->partition, ahead->key_hash)) ||
+        !gf_command_may_call(ahead->command, words, ahead->parsed.words_count))
+        return;
+    ahead->here = ahead->located = false;
+    ahead->key_hash = 0;
+}
+
 /* Finds partition and hash of the only key, if the command has exactly one. Else the hash is 0. */
 static inline void ahead_locate(const struct gf_worker *worker, struct gf_ahead *ahead,
                                 const struct gf_bytes *words)
@@ -74,6 +89,8 @@ static inline void ahead_locate(const struct gf_worker *worker, struct gf_ahead 
     ahead->partition = gf_router_partition(&server->router, key);
     ahead->here = worker->homes[ahead->partition] == worker->core->id;
     ahead->located = true;
+    if (GF_UNLIKELY(command->more_flags & GF_CALLS))
+        ahead_check_links(worker, ahead, words);
 }
 
 /* Parses up to GF_CONN_AHEAD requests and looks up what the prefetch needs to know. */

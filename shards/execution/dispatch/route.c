@@ -16,6 +16,7 @@
 #include "shards/execution/jobs/request_run.h"
 #include "shards/execution/batches/scan_relay.h"
 #include "shards/execution/requests/answer.h"
+#include "shards/execution/requests/calling.h"
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/words.h"
@@ -283,6 +284,14 @@ static bool start_as_compound(struct gf_conn *conn, const struct gf_ahead *ahead
                                                ahead->parsed.words_count);
 }
 
+static bool start_calling(struct gf_conn *conn, const struct gf_ahead *ahead,
+                          const struct gf_bytes *words)
+{
+    gf_borrow_give_back(conn->worker);
+    return conn->worker->request_hooks->script(conn, ahead->command, words,
+                                               ahead->parsed.words_count);
+}
+
 /* scripts/sort_job.h. Where keys are split among nodes, it has become a job before. */
 static bool sorts_as_job(const struct gf_worker *worker, const struct gf_ahead *ahead,
                          const struct gf_bytes *words)
@@ -323,6 +332,8 @@ bool gf_route(struct gf_conn *conn, const struct gf_ahead *ahead, const struct g
     bool has_keys, started = true;
     struct gf_plan plan;
 
+    if (gf_calling_is_needed(worker, ahead->command, words, ahead->parsed.words_count))
+        return start_calling(conn, ahead, words);
     if (!gf_command_has_keys(ahead->command)) {
         (void)gf_execute(conn, worker, ahead, words, 1);
         return true;

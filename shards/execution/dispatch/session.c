@@ -4,6 +4,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/calls.h"
 #include "modules/registry.h"
 #include "modules/trait.h"
 #include "shards/base/stats/stats.h"
@@ -164,11 +165,13 @@ static bool runs_with_session(const struct gf_conn *conn, const struct gf_comman
 }
 
 /* It runs here, when all before it have been answered. */
-static bool must_drain(const struct gf_conn *conn, const struct gf_command *command)
+static bool must_drain(const struct gf_conn *conn, const struct gf_command *command,
+                       bool is_located)
 {
     if (!command)
         return conn->session.from_peer; /* it may be about the session */
-    if (command->traits & GF_RUNS_SCRIPT)
+    if ((command->traits & GF_RUNS_SCRIPT) || ((command->more_flags & GF_CALLS) && !is_located &&
+                                               !(conn->attention & GF_ATTENTION_SENTINEL)))
         return false;
     if (conn->attention & GF_ATTENTION_SCRIPTS) /* they may use any key; see gf_route */
         return (command->flags & GF_HOME) || !gf_command_has_keys(command) ||
@@ -260,7 +263,7 @@ bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
         return false;
     }
     resolve(&a, ahead);
-    if (conn->requests_count > 0 && must_drain(conn, a.command)) {
+    if (conn->requests_count > 0 && must_drain(conn, a.command, ahead->located)) {
         gf_conn_drain(conn);
         return false;
     }

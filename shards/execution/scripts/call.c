@@ -12,6 +12,7 @@
 #include "shards/base/placement/local_map.h"
 #include "shards/execution/clients/slow_event.h"
 #include "shards/execution/dispatch/session.h"
+#include "shards/execution/requests/calling.h"
 #include "shards/execution/requests/plan.h"
 #include "shards/execution/run/execute.h"
 #include "shards/execution/script_store/catalog.h"
@@ -241,8 +242,19 @@ static enum gf_txn_verdict run_flush(struct gf_batch *batch, struct gf_call *cal
     return verdict;
 }
 
+/* An EXEC can get more keys only with the token. Over nodes, no node knows of all links. */
+static bool is_calling(const struct gf_batch *batch, const struct gf_call *call)
+{
+    return gf_command_may_call(call->command, call->words, call->words_count) &&
+           !call->in_compound && (batch->run || (batch->job->transaction && batch->job->roams)) &&
+           (batch->coordinator || gf_calling_keys_need(batch->hold.worker, call->command,
+                                                       call->words, call->words_count));
+}
+
 enum gf_txn_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call)
 {
+    if (GF_UNLIKELY(is_calling(batch, call)))
+        return gf_compound_perform(batch, call);
     if (GF_UNLIKELY(gf_may_drop_indexes(batch->hold.worker, call->command)))
         return run_flush(batch, call);
     return run_anywhere(batch, call);

@@ -2,6 +2,7 @@
  * commands with declared keys. Such an EXEC runs on its connection's core. */
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/calls.h"
 #include "modules/row.h"
 #include "modules/trait.h"
 #include "shards/execution/clients/slow_event.h"
@@ -253,6 +254,8 @@ static bool job_add_command(struct gf_job *job, const struct gf_queued *queued)
             (struct gf_hold_key){.hash = LIBRARIES_HASH, .partition = GF_LIBRARIES_PARTITION};
         return true;
     }
+    if (gf_command_may_call(queued->command, queued->words, queued->words_count))
+        return true;
     return worker->cold && /* sort_job.h */
            gf_sort_has_patterns(queued->command, queued->words, queued->words_count);
 }

@@ -5,6 +5,8 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/trait.h"
+#include "shards/base/partitions/keys.h"
+#include "shards/base/placement/directory.h"
 #include "shards/execution/batches/batching.h"
 #include "shards/execution/batches/order.h"
 #include "shards/execution/dispatch/handover.h"
@@ -13,6 +15,8 @@
 #include "shards/execution/pubsub/publish.h"
 #include "shards/execution/requests/answer.h"
 #include "shards/execution/requests/pipeline.h"
+#include "shards/execution/requests/words.h"
+#include "shards/execution/run/execute.h"
 #include "shards/execution/scripts/compound.h"
 #include "shards/execution/scripts/job_queue.h"
 #include "shards/execution/scripts/over_nodes.h"
@@ -272,6 +276,34 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
     gf_batching_start(worker, request);
 }
 
+/* A command with GF_CALLS. One with GF_CALLS_IF_LINKED is pipelined like a script. */
+static bool calling_dispatch(struct gf_conn *conn, const struct gf_command *command,
+                             const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_eval eval = {.command = command, .read_only = !(command->flags & GF_WRITE)};
+    struct gf_keys keys;
+    bool is_over_nodes = false, is_alone;
+
+    gf_keys_init(&keys, command, words, count);
+    for (uint32_t i = 0; i < keys.count && worker->layout.splits_keys; i++)
+        is_over_nodes |=
+            worker->homes[gf_hold_key_of(worker, words[keys.indexes[i]]).partition] == GF_NOT_HERE;
+    gf_keys_deinit(&keys);
+    is_alone = is_over_nodes || conn->tracking || !(command->more_flags & GF_CALLS_IF_LINKED);
+    if (!may_start(conn, &eval, worker->core->id, is_alone))
+        return false;
+    if (!(command->flags & GF_GROWS) || is_over_nodes ||
+        gf_worker_has_room(worker, gf_words_size(words, count))) {
+        gf_compound_start_calling(conn, command, words, count,
+                                  (struct gf_calling_way){is_over_nodes, is_alone});
+        return true;
+    }
+    gf_answer_error(conn, GF_MSG_OOM, NULL);
+    gf_worker_stats_of(worker, command)->rejected++;
+    return true;
+}
+
 static bool script_dispatch(struct gf_conn *conn, const struct gf_command *command,
                             const struct gf_bytes *words, uint32_t count)
 {
@@ -307,6 +339,8 @@ bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
 {
     if (command->traits & GF_RUNS_SCRIPT)
         return script_dispatch(conn, command, words, count);
+    if (command->more_flags & GF_CALLS)
+        return calling_dispatch(conn, command, words, count);
     gf_compound_start(conn, command, words, count);
     return true;
 }

@@ -33,4 +33,6 @@ struct gf_over_nodes_hooks {
     /* In place of gf_call_on_keys and gf_call_on_conn. false: the call concerns this node only. */
     bool (*on_keys)(struct gf_batch *batch, struct gf_call *call, enum gf_txn_verdict *ret_verdict);
     bool (*on_conn)(struct gf_batch *batch, const struct gf_call *call, struct gf_conn *conn);
+    /* A read of a job without keys, as a transaction of its own. */
+    enum gf_txn_verdict (*read_alone)(struct gf_batch *batch, struct gf_call *call);
 };

@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "modules/trait.h"
 #include "shards/execution/clients/conn.h"
+#include "shards/execution/requests/calling.h"
 #include "shards/execution/requests/request.h"
 #include "shards/execution/requests/words.h"
 #include "shards/execution/transactions/watch.h"
@@ -87,6 +88,7 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_ahead *ahead,
     struct gf_transaction *transaction = conn->transaction;
     const struct gf_command *command = ahead->command;
     uint32_t count = ahead->parsed.words_count;
+    bool calls = gf_calling_is_needed(conn->worker, command, words, count);
     struct gf_queued *queued;
 
     if (transaction->commands_count == transaction->commands_capacity) {
@@ -105,8 +107,8 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_ahead *ahead,
                                  .partition = ahead->located ? ahead->partition : GF_NO_PARTITION,
                                  .key_hash = ahead->key_hash};
     transaction->flags |= command->flags;
-    transaction->has_scripts |= (command->traits & (GF_RUNS_SCRIPT | GF_COMPOUND)) != 0;
-    transaction->needs_job |= !is_plain(command, words, count);
+    transaction->has_scripts |= calls || (command->traits & (GF_RUNS_SCRIPT | GF_COMPOUND));
+    transaction->needs_job |= calls || !is_plain(command, words, count);
     transaction->has_strict |= gf_command_is_strict(command);
     transaction->has_effects |=
         (command->flags & (GF_WRITE | GF_MAY_REPLICATE)) && !gf_command_is_strict_read(command);
