@@ -84,6 +84,20 @@ static int64_t part_take_number(struct part *part)
     return line_number(&line);
 }
 
+/* Of the next line, however long, without CR and LF. */
+static size_t part_line_size(const struct part *part)
+{
+    size_t size = 0, at = part->offset;
+
+    for (const struct gf_chunk *chunk = part->chain->first;; chunk = chunk->next, at = 0) {
+        const char *end = memchr(chunk->data + at, '\r', chunk->used - at);
+
+        if (end)
+            return size + (size_t)(end - chunk->data) - at;
+        size += chunk->used - at;
+    }
+}
+
 /* Only the flat kinds of element that parts answer. */
 static void part_move_element(struct part *part, struct gf_reply *reply)
 {
@@ -91,7 +105,7 @@ static void part_move_element(struct part *part, struct gf_reply *reply)
     size_t size;
 
     part_peek(part, &line);
-    size = line.size + 2;
+    size = (line.text[0] == '-' ? part_line_size(part) : line.size) + 2;
     if (line.text[0] == '$' && line.text[1] != '-')
         size += (size_t)line_number(&line) + 2;
     part_move(part, size, reply, 1);
