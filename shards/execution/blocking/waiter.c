@@ -50,6 +50,13 @@ static void places_init(struct gf_waiter *waiter, const uint32_t *key_words)
     }
 }
 
+/* Such a command is run again when its key goes, too. */
+static bool reads_one_key(const struct gf_command *command)
+{
+    return (command->flags & GF_READ) && command->key_first > 0 &&
+           command->key_last == command->key_first;
+}
+
 struct gf_waiter *gf_waiter_create(struct gf_request *request, const uint32_t *key_words,
                                    uint32_t count)
 {
@@ -73,7 +80,8 @@ struct gf_waiter *gf_waiter_create(struct gf_request *request, const uint32_t *k
         waiter->returns ? conn->session.waited_since_us : conn->worker->core->wall_us;
     waiter->type = type_that_serves(request->command);
     waiter->is_lazy = gf_command_is_strict(request->command);
-    waiter->needs_key = waiter->is_lazy || strcmp(request->command->name, "XREADGROUP") == 0;
+    waiter->needs_key = waiter->is_lazy || strcmp(request->command->name, "XREADGROUP") == 0 ||
+                        reads_one_key(request->command);
     waiter->request = request;
     waiter->places_count = count;
     places_init(waiter, key_words);

@@ -104,7 +104,8 @@ static bool needs_last_run(const struct gf_waiter *waiter)
         return true;
     if (strcmp(waiter->command->name, "XREAD") == 0)
         return (atomic_load(&waiter->ticket) & GF_TICKET_ALL_KEYS) != 0;
-    return waiter->is_lazy || (!(waiter->command->flags & GF_POPS) && !waiter->needs_key);
+    return waiter->is_lazy || (!(waiter->command->flags & GF_POPS) &&
+                               (!waiter->needs_key || (waiter->command->flags & GF_READ)));
 }
 
 /* Returns whether it was still waiting. It may be freed afterwards. */
