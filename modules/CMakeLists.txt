@@ -23,6 +23,32 @@ gf_library(modules
   sites/value.c
   sites/write.c
 
+  series/answer.c
+  series/block.c
+  series/codec.c
+  series/compaction.c
+  series/fetch.c
+  series/filter.c
+  series/found.c
+  series/groups.c
+  series/head.c
+  series/info.c
+  series/label_index.c
+  series/options.c
+  series/peek.c
+  series/pieces.c
+  series/query.c
+  series/range.c
+  series/read.c
+  series/reader.c
+  series/request.c
+  series/rules.c
+  series/series.c
+  series/sorting.c
+  series/tally.c
+  series/type.c
+  series/write.c
+
   hybrid/fusion.c
   hybrid/hybrid.c
   hybrid/plan_bind.c

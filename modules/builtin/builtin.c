@@ -19,6 +19,8 @@
     X(streams) X(streams_write) X(streams_range) X(streams_read) X(streams_pending)         \
         X(streams_claim) X(streams_group) X(streams_info)                                   \
         X(streams_delete) X(streams_nack) X(streams_idmp)                                   \
+    X(series) X(series_write) X(series_read) X(series_info) X(series_query)                 \
+        X(series_rules) X(series_peek) X(series_found)                                      \
     X(geo) X(geo_query)                                                                     \
     X(json) X(json_get) X(json_set) X(json_mset) X(json_arrays) X(json_scalars)             \
         X(json_inspect)                                                                     \

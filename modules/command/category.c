@@ -41,6 +41,7 @@ static const struct category {
     {.name = "@cms", .group = "cms"},
     {.name = "@topk", .group = "topk"},
     {.name = "@tdigest", .group = "tdigest"},
+    {.name = "@timeseries", .group = "timeseries"},
     {.name = "@coordination", .group = "coordination"},
 };
 

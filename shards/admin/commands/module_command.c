@@ -293,6 +293,7 @@ static const struct gf_listed_module built_in[] = {
     {.name = "search", .version = 21005, .path = ""},
     {.name = "ReJSON", .version = 20803, .path = ""},
     {.name = "bf", .version = 20802, .path = ""},
+    {.name = "timeseries", .version = 11202, .path = ""},
 };
 
 bool gf_modules_next(const struct gf_plugin_set *set, uint32_t *cursor,
@@ -340,7 +341,7 @@ static const struct gf_command subcommands[] = {
         .name = "LIST", .run = gf_modules_reply, .arity = 2,
         .flags = GF_ADMIN | GF_NOSCRIPT | GF_HOME,
         .since = "4.0.0", .group = "server", .complexity = "O(N), N = modules that were loaded",
-        .summary = "The modules that were loaded, and the built-in search, ReJSON and bf.",
+        .summary = "The modules that were loaded, and the built-in ones that clients look for.",
         .tips = "nondeterministic_output_order",
     },
     {

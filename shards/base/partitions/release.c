@@ -42,6 +42,12 @@ static const struct gf_novelty novelties[] = {
     {.name = "feed.create", .version = 4, .applies = has_maxsize},
     {.name = "restore", .version = 4, .applies = has_later_type},
     {.name = "restore-asking", .version = 4, .applies = has_later_type},
+    {.name = "ts.", .version = 4},
+    {.name = "ts.mget", .version = 4}, /* these reads ask other nodes with commands of their own */
+    {.name = "ts.mrange", .version = 4},
+    {.name = "ts.mrevrange", .version = 4},
+    {.name = "ts.queryindex", .version = 4},
+    {.name = "ts.querylabels", .version = 4},
     {.name = "xtrim", .version = GF_RELEASE_GAP_VERSION, .applies = has_gap},
     {.name = "site._bloom", .version = GF_RELEASE_SITE_VERSION},
     {.name = "site._list", .version = GF_RELEASE_SITE_VERSION},

@@ -93,6 +93,14 @@ const TYPES = {
       return [table(['Most frequent', '>Count'], inPairs(top).map(([item, count]) => [cell(item), count]))];
     },
   },
+  'TSDB-TYPE': {
+    length: 'TS.INFO',
+    unit: ['sample'],
+    async read(ask, at) {
+      const rows = await ask('TS.REVRANGE', '-', at ? at.slice(1) : '+', 'COUNT', PAGE_ITEMS + 1);
+      return [table(['Time, newest first', '>Value'], rows.slice(0, PAGE_ITEMS)), rows[PAGE_ITEMS] && `@${rows[PAGE_ITEMS][0]}`];
+    },
+  },
   trietype0: {
     length: 'FT.SUGLEN',
     unit: ['suggestion'],
@@ -112,7 +120,8 @@ export function typeBadge(type) {
 async function content(db, key, type, at) {
   const ask = (command, ...words) => peek([...command.split(' '), key, ...words], db);
   if (type.content) return type.content(ask, at, next => showValue(db, key, next));
-  const length = await ask(type.length);
+  const answer = await ask(type.length);
+  const length = Array.isArray(answer) ? answer[1] : answer; // the first field of an INFO
   const [page, next] = await type.read(ask, at, length);
   return [page, pager(plural(length, ...type.unit), next && (() => showValue(db, key, next)))];
 }
