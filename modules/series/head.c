@@ -225,7 +225,7 @@ bool gf_series_head_load(struct gf_series_head *head, struct gf_loader *loader)
     settings->ignore_ms = gf_series_load_time(loader);
     settings->ignore_value = gf_load_double(loader);
     settings->chunk_size = (uint32_t)gf_series_load_up_to(loader, UINT32_MAX);
-    settings->policy = (uint8_t)gf_series_load_up_to(loader, GF_SERIES_POLICIES - 1);
+    settings->policy = (uint8_t)gf_series_load_up_to(loader, GF_SERIES_POLICIES);
     settings->is_raw = gf_series_load_up_to(loader, 1);
     labels = gf_load_bytes(loader);
     return settings->ignore_value >= 0 && labels_are_whole(labels) &&

@@ -23,7 +23,7 @@ struct gf_series_settings {
     int64_t ignore_ms;    /* IGNORE */
     double ignore_value;
     uint32_t chunk_size; /* it is only reported */
-    uint8_t policy;      /* enum gf_series_policy */
+    uint8_t policy;      /* enum gf_series_policy; GF_SERIES_POLICIES: none was chosen, so BLOCK */
     bool is_raw;         /* ENCODING UNCOMPRESSED */
 };
 

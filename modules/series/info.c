@@ -2,6 +2,7 @@
 #include "modules/series/answer.h"
 #include "modules/series/peek.h"
 #include "modules/series/wire.h"
+#include "protocol/version.h"
 
 #define FIELDS_COUNT 14u
 
@@ -30,6 +31,17 @@ static void rule_reply(struct gf_reply *reply, const struct gf_series_rule *rule
     gf_reply_int(reply, rule->buckets.align_ms);
 }
 
+/* Clients expect what the version of Redis in INFO says of the default. */
+static void policy_reply(struct gf_reply *reply, enum gf_series_policy policy)
+{
+    if (policy != GF_SERIES_POLICIES)
+        name_reply(reply, gf_series_policy_name(policy));
+    else if (GF_REDIS_VERSION_NUMBER >= 0x080000)
+        name_reply(reply, gf_series_policy_name(GF_SERIES_BLOCK));
+    else
+        gf_reply_null(reply);
+}
+
 static void head_reply(struct gf_exec *x, const struct gf_series_head *head)
 {
     struct gf_reply *reply = x->reply;
@@ -38,7 +50,7 @@ static void head_reply(struct gf_exec *x, const struct gf_series_head *head)
     name_reply(reply, "chunkType");
     name_reply(reply, head->settings.is_raw ? "uncompressed" : "compressed");
     name_reply(reply, "duplicatePolicy");
-    name_reply(reply, gf_series_policy_name(head->settings.policy));
+    policy_reply(reply, head->settings.policy);
     name_reply(reply, "labels");
     gf_series_reply_labels(x, head->labels);
     name_reply(reply, "sourceKey");

@@ -3,7 +3,8 @@
 
 #include "modules/series/type.h"
 
-#define GF_SERIES_DEFAULTS ((struct gf_series_settings){.chunk_size = 4096})
+#define GF_SERIES_DEFAULTS                                                                         \
+    ((struct gf_series_settings){.chunk_size = 4096, .policy = GF_SERIES_POLICIES})
 
 #define GF_SERIES_OPTIONS_ARGS                                                                     \
     GF_SERIES_OPTION("retention", INTEGER, "RETENTION"),                                           \

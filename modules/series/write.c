@@ -78,7 +78,7 @@ static bool is_ignored(const struct gf_series *series, struct gf_sample sample, 
 /* Returns NULL, or the error. */
 static const char *duplicate_resolve(enum gf_series_policy policy, double old, double *value)
 {
-    if (policy == GF_SERIES_BLOCK)
+    if (policy == GF_SERIES_BLOCK || policy == GF_SERIES_POLICIES)
         return GF_SERIES_ERROR("Error at upsert, update is not supported when DUPLICATE_POLICY is "
                                "set to BLOCK mode");
     if (policy >= GF_SERIES_MIN && !isnan(old) != !isnan(*value))

@@ -290,7 +290,7 @@ def _hello(pair):
     told = dict(zip(right.value[::2], right.value[1::2]))
     same = [key for key in keys if key.value in (b"proto", b"mode")]
     modules = told[left.value[0]._replace(value=b"modules")].value   # none if Redis is under test
-    if [module.value[1].value for module in modules] not in ([], [b"search", b"ReJSON", b"bf"]):
+    if [module.value[1].value for module in modules] not in ([], [b"search", b"ReJSON", b"bf", b"timeseries"]):
         return False
     if told[left.value[0]._replace(value=b"role")].value != pair.role:
         return False

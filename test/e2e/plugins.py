@@ -168,7 +168,7 @@ class WhileRunning(ServerCase):
             for other in others:
                 self.assertTrue(other.call("TALLY.GET", "t", "a").is_error())
             self.assertEqual([module[1] for module in plain(self.client.call("MODULE", "LIST"))],
-                             [b"search", b"ReJSON", b"bf"])
+                             [b"search", b"ReJSON", b"bf", b"timeseries"])
             self.assertEqual(plain(self.client.call("COMMAND", "LIST", "FILTERBY", "PATTERN",
                                                     "tally*")), [])
 

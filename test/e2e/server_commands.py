@@ -258,7 +258,8 @@ class Acl(ServerCase):
     def test_modules(self):
         listed = plain(self.client.call("MODULE", "LIST"))
         self.assertEqual(listed, [[b"name", name, b"ver", version, b"path", b"", b"args", []]
-                                  for name, version in ((b"search", 21005), (b"ReJSON", 20803), (b"bf", 20802))])
+                                  for name, version in ((b"search", 21005), (b"ReJSON", 20803), (b"bf", 20802),
+                                                        (b"timeseries", 11202))])
         self.assertEqual(plain(self.client.call("HELLO", 2))[-1], listed)
         for module in listed:
             self.assertIn(b"module:name=%s,ver=%d," % (module[1], module[3]), self.client.call("INFO").value)

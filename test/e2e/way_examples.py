@@ -41,6 +41,7 @@ SAMPLES = {
     "topk": ["TOPK.RESERVE @ 2 999 2 0.9", "TOPK.ADD @ a"],
     "tdigest": ["TDIGEST.CREATE @", "TDIGEST.ADD @ 1 2 3"],
     "suggestions": ["FT.SUGADD @ hello 1"],
+    "series": ["TS.ADD @ 10 1.5 LABELS x 1", "TS.ADD @ 20 2"],
     "tree": ["REV.SET @ /a 1", "REV.LEASE @ GRANT 100000000"],
     "missing": [],
 }
@@ -60,6 +61,10 @@ tdigest.byrevrank @tdigest 1; tdigest.cdf @tdigest 2; tdigest.create @missing; t
 tdigest.merge @missing 2 @tdigest @tdigest; tdigest.min @tdigest; tdigest.quantile @tdigest 0.5; tdigest.rank @tdigest 2
 tdigest.reset @tdigest; tdigest.revrank @tdigest 2; tdigest.trimmed_mean @tdigest 0 1
 ft.sugadd @suggestions help 1; ft.sugdel @suggestions hello; ft.sugget @suggestions he; ft.suglen @suggestions
+ts.add @series 30 3; ts.alter @series RETENTION 99; ts.create @missing; ts.decrby @series 1 TIMESTAMP 30; ts.del @series 0 10
+ts.createrule @series @series AGGREGATION avg 10; ts.get @series; ts.incrby @series 1 TIMESTAMP 30; ts.info @series
+ts.madd @series 30 3 @series 30 4; ts.nrange 2 @series @series - +; ts.nrevrange 2 @series @series - +
+ts.deleterule @series @series; ts.range @series - + LATEST; ts.read @series - BLOCK 1 1; ts.revrange @series - +
 json.arrappend @json $.a 3; json.arrindex @json $.a 2; json.arrinsert @json $.a 0 3; json.arrlen @json $.a
 json.arrpop @json $.a; json.arrtrim @json $.a 0 0; json.clear @json $.a; json.debug|memory @json; json.del @json $.a
 json.forget @json; json.get @json $.a; json.merge @json $.n 3; json.mget @json @json @missing $.n

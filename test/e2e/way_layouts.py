@@ -93,6 +93,8 @@ class Layout:
                     for at in range(len(example.keys()))]
             for name, key in zip(keys, example.keys()):
                 requests += [[name if word == b"@" else word for word in line] for line in _sample(key.kind)]
+            if example.name == "ts.deleterule" and all(key.kind == "series" for key in example.keys()):
+                requests.append(["TS.CREATERULE", *keys, "AGGREGATION", "sum", 10])
             names.append(keys)
             ends.append(len(requests))
         replies = self.ask([("FLUSHALL",), *requests])

@@ -11,7 +11,7 @@ STREAM = "feed"   # of feeds.py; a source does not have it
 READS = {"string": "GET @", "list": "LRANGE @ 0 -1", "set": "SMEMBERS @", "hash": "HGETALL @",
          "zset": "ZRANGE @ 0 -1 WITHSCORES", "stream": "XINFO STREAM @ FULL COUNT 0",
          "ReJSON-RL": "JSON.GET @", "MBbloom--": "DUMP @", "revtree": "REV.GET @  PREFIX",
-         "trietype0": "DUMP @", "none": "GET @",
+         "TSDB-TYPE": "TS.RANGE @ - +", "trietype0": "DUMP @", "none": "GET @",
          **dict.fromkeys(("MBbloomCF", "CMSk-TYPE", "TopK-TYPE", "TDIS-TYPE"), "DUMP @")}
 QUERIES = {"*": lambda fields: True, "@n:[2 +inf]": lambda fields: float(fields.get("n", 0)) >= 2,
            **{"@tag:{m%d}" % i: lambda fields, i=i: fields.get("tag") == f"m{i}" for i in range(5)}}

@@ -179,7 +179,7 @@ static bool row_fits(const struct gf_registry *registry, uint32_t id)
     char name[64];
 
     if (row->run == NULL || (row->key_first == 0 && row->find_keys == NULL) ||
-        (row->flags & (GF_ADMIN | GF_HOME | GF_ALL_KEYS)) != 0)
+        (row->flags & (GF_ADMIN | GF_HOME | GF_ALL_KEYS | GF_DISABLED)) != 0)
         return false;
     (void)gf_registry_row_name(registry, id, name);
     for (size_t i = 0; i < GF_COUNT(left_out); i++) {

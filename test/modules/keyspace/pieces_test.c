@@ -330,6 +330,15 @@ Test(pieces, bloom_filter_is_what_it_was_at_the_last_piece)
     });
 }
 
+Test(pieces, time_series)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("TS.ADD k ## #.# ON_DUPLICATE LAST", "TS.INCRBY k #.#"),
+        .changes = COMMANDS("TS.ADD k ## # ON_DUPLICATE SUM", "TS.DEL k #? #??", "TS.INCRBY k #",
+                            "TS.ALTER k LABELS a #"),
+    });
+}
+
 Test(pieces, suggestions_are_what_they_were_at_the_last_piece)
 {
     script_run(&(struct script){

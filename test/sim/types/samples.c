@@ -56,11 +56,22 @@ static bool sketch_add(struct sim_probe *probe, const struct gf_type *type, cons
     return true;
 }
 
+/* An element is many samples, because only blocks go in pieces. */
+static void series_add(struct sim_probe *probe, const char *key, uint32_t number)
+{
+    for (uint32_t i = 0; i < (number == 0 ? 1 : 20); i++)
+        sim_probe_send(probe, "TS.ADD %s %u 1.5 ENCODING UNCOMPRESSED", key, 20 * number + i);
+}
+
 void sim_sample_add(struct sim_probe *probe, const struct gf_type *type, const char *key,
                     uint32_t number)
 {
     if (sketch_add(probe, type, key, number))
         return;
+    if (strcmp(type->name, "TSDB-TYPE") == 0) {
+        series_add(probe, key, number);
+        return;
+    }
     for (size_t i = 0; i < GF_COUNT(samples); i++) {
         if (strcmp(samples[i].type, type->name) != 0)
             continue;
