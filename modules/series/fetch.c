@@ -72,7 +72,7 @@ static bool rows_take(const struct round *round)
         if (peek->status == GF_PEEK_TOO_LARGE ||
             gf_buf_try_reserve(cells, peek->answer.size) != GF_OK)
             return !gf_series_refuse(x, GF_SERIES_TOO_MANY_ROWS);
-        round->all[i].is_gone = peek->status != GF_PEEK_FOUND;
+        round->all[i].status = peek->status;
         cells->size = peek->answer.size;
         if (cells->size > 0)
             gf_pace_copy(&x->pace, cells->data, peek->answer);
@@ -103,16 +103,18 @@ bool gf_series_fetch_named(struct gf_calls *calls, const struct gf_series_reques
     struct gf_peeks heads = {0};
     bool are_found;
 
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count && request->wants_latest; i++)
         gf_peeks_add(&heads, all[i].key, GF_PEEK_HEAD, GF_BYTES(""));
     are_found = gf_peeks_ask(&heads, calls);
-    for (size_t i = 0; i < count && are_found; i++) {
-        are_found = gf_peek_is_found(&calls->exec, gf_peeks_at(&heads, i));
+    for (size_t i = 0; i < gf_peeks_count(&heads) && are_found; i++) {
         (void)gf_peek_head(gf_peeks_at(&heads, i), &all[i].head);
         gf_exec_pause(&calls->exec, 1);
     }
     gf_peeks_deinit(&heads);
-    return are_found && gf_series_fetch(calls, request, all, count);
+    are_found = are_found && gf_series_fetch(calls, request, all, count);
+    for (size_t i = 0; i < count && are_found; i++)
+        are_found = gf_peek_is_found(&calls->exec, &(struct gf_peek){.status = all[i].status});
+    return are_found;
 }
 
 void gf_fetched_deinit(struct gf_fetched *fetched)

@@ -8,7 +8,7 @@ struct gf_fetched {
     struct gf_bytes key;                /* borrowed */
     struct gf_series_head head;         /* for LATEST it needs its links */
     const struct gf_bytes *aggregators; /* instead of those of the request; or NULL */
-    bool is_gone;                       /* set */
+    enum gf_peek_status status;         /* set */
     struct gf_series_rows rows;         /* set */
 };
 
@@ -16,7 +16,7 @@ struct gf_fetched {
 bool gf_series_fetch(struct gf_calls *calls, const struct gf_series_request *request,
                      struct gf_fetched *all, size_t count);
 
-/* gf_series_fetch_named - gets their heads first. A key that is no series is an error. */
+/* gf_series_fetch_named - gets the heads that it needs. A key that is no series is an error. */
 bool gf_series_fetch_named(struct gf_calls *calls, const struct gf_series_request *request,
                            struct gf_fetched *all, size_t count);
 

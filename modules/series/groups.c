@@ -172,7 +172,7 @@ static size_t members_list(struct grouping *g, const struct gf_found *found)
         struct gf_bytes value = gf_series_label_find(it->head.labels, *g->request->group);
 
         gf_exec_pause(g->x, 1);
-        if (it->is_gone || value.size == 0)
+        if (it->status != GF_PEEK_FOUND || value.size == 0)
             continue;
         g->members[g->count] = (struct member){value, it};
         g->order[g->count] = &g->members[g->count];

@@ -99,14 +99,14 @@ static bool answer_save(struct gf_exec *x, const struct gf_series *series, char 
     return question != GF_PEEK_ROWS || rows_save(series, operand, &saver);
 }
 
-/* Only a look at the samples is a use of the key. */
+/* Only what a client has asked for is a use of the key. */
 static void peek_answer(struct gf_exec *x)
 {
     struct gf_place place = gf_place_next(x);
     struct gf_bytes word = gf_args_next(x->args), operand = gf_args_next(x->args);
     char question = word.size > 0 ? word.data[0] : GF_PEEK_HEAD;
     const struct gf_object *object =
-        question == GF_PEEK_ROWS
+        question == GF_PEEK_ROWS || question == GF_PEEK_FACTS
             ? gf_place_find(x, &place)
             : gf_keyspace_peek(place.keyspace, place.hash, place.key, x->now_ms);
     char status = !object ? GF_PEEK_MISSING : GF_PEEK_WRONG_TYPE;

@@ -143,7 +143,7 @@ static void aggregators_reply(struct gf_reply *reply,
 
 static bool is_shown(const struct gf_series_request *request, const struct gf_fetched *it)
 {
-    return !it->is_gone && !(request->omits_empty && it->rows.cells.size == 0);
+    return it->status == GF_PEEK_FOUND && !(request->omits_empty && it->rows.cells.size == 0);
 }
 
 static void each_reply(struct gf_exec *x, const struct gf_series_request *request,

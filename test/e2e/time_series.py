@@ -74,7 +74,8 @@ class Replies(Case):
                            [[10, b"2"]]]])
         self.assertEqual(self.ask("TS.MRANGE 15 + EXCLUDEEMPTY FILTER room=hall"), [[b"b", [], [[20, b"NaN"]]]])
         self.assertEqual(self.ask("TS.NREVRANGE 2 a b - +"), [[20, [b"NaN", b"NaN"]], [10, [b"1.5", b"2"]]])
-        self.assertEqual(self.ask("TS.NRANGE 2 a b - + AGGREGATION min,count countall 100"), [[0, [b"1.5", b"1", b"2"]]])
+        self.assertEqual(self.ask("TS.NRANGE 2 a b - + AGGREGATION min,count countall 100"),
+                         [[0, [b"1.5", b"1", b"2"]]])
         self.assertEqual(self.ask("TS.QUERYLABELS LABELS"), [b"kind", b"room"])
         self.assertEqual(self.ask("TS.QUERYLABELS VALUES room FILTER kind=heat"), [b"hall"])
         self.assertEqual(self.ask("TS.INFO a DEBUG")[-3:], [b"a", b"Chunks", [
@@ -83,7 +84,8 @@ class Replies(Case):
     def test_redis_py_in_both_protocols(self):
         for protocol in (2, 3) if redis.VERSION >= (5,) else (2,):
             self.ask("FLUSHALL")
-            with redis.Redis(port=self.server.port, decode_responses=True, **{"protocol": 3} if protocol == 3 else {}) as client:
+            with redis.Redis(port=self.server.port, decode_responses=True,
+                             **{"protocol": 3} if protocol == 3 else {}) as client:
                 series = client.ts()
                 series.create("a", retention_msecs=500, labels={"x": "1"})
                 series.create("b")
@@ -101,7 +103,8 @@ class Replies(Case):
         self.ask("TS.ADD a 10 1.5 LABELS room hall")
         self.assertEqual(client.call("TS.QUERYINDEX", "room=hall").kind, "~")
         self.assertEqual(client.call("TS.GET", "a").value[1].kind, ",")
-        self.assertEqual(list(ask(client, "TS.MGET WITHLABELS FILTER room=hall")[b"a"][0].items()), [(b"room", b"hall")])
+        self.assertEqual(list(ask(client, "TS.MGET WITHLABELS FILTER room=hall")[b"a"][0].items()),
+                         [(b"room", b"hall")])
         self.assertEqual(ask(client, "TS.MRANGE 0 1 AGGREGATION min,max 5 FILTER room=hall"),
                          {b"a": [{}, {b"aggregators": [b"min", b"max"]}, []]})
         self.assertEqual(ask(client, "TS.MRANGE 0 1 FILTER room=hall GROUPBY room REDUCE sum"),
@@ -225,7 +228,7 @@ class Layouts(Case):
     def check_rights(self, admin, client):
         for line in ("TS.CREATE own:a LABELS x 1 y 1", "TS.CREATE other LABELS x 1 secret 1", "TS.CREATE own:b",
                      "ACL SETUSER limited on nopass ~own:* +ts.mget +ts.queryindex +ts.querylabels +ts.createrule"):
-            self.assertFalse(admin.call(*line.split()).is_error())
+            self.check(OK, *line.split(), client=admin)
         self.assertTrue(eventually(lambda: client.call("AUTH", "limited", "any") == OK))
         self.assertEqual(ask(client, "TS.QUERYINDEX x=1"), [b"own:a"])
         self.assertEqual(ask(client, "TS.QUERYLABELS LABELS FILTER x=1"), [b"x", b"y"])
@@ -275,7 +278,7 @@ class Layouts(Case):
 
     def check_spread(self, *options, copies_count):
         model = Model(random.Random(3), KEYS)
-        with Spread(*options, cores=2, partitions=16, copies_count=copies_count, election_ms=3000) as cluster:
+        with Spread(*options, cores=2, partitions=16, copies_count=copies_count, election_ms=3000, secret=True) as cluster:
             cluster.wait_settled()
             clients = [self.enterContext(node.client(60)) for node in cluster]
             self.check_stream(clients, model, 250)

@@ -202,7 +202,8 @@ def _with_clocks(layout, examples):
         calls = layout.prepare(list(enumerate(examples)))
         return layout.admin.pipeline([it for call in calls for it in (call.words, ("DEBUG", "DIGEST-VALUE", *call.keys))])[1::2]
 
-    clocked = [it._replace(is_clocked=first != second) for it, first, second in zip(examples, digests(), digests())]
+    clocked = [it._replace(is_clocked=first != second or it.name == "ts.createrule")   # its values have the names of keys
+               for it, first, second in zip(examples, digests(), digests())]
     layout.ask([("UNWATCH",)])
     return clocked
 

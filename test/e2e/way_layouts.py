@@ -15,7 +15,7 @@ from way_examples import LIBRARY, SAMPLES, SCRIPT, Example, Key
 OPTIONS = ("--maxmemory-policy", "allkeys-lfu", "--lfu-log-factor", 0, "--lfu-decay-time", 0, "--pin-cores", "no",
            "--enable-debug-command", "yes", "--cluster-enabled", "yes", "--partitions", 16, "--databases", 4)
 BUNDLE = 6   # calls in one transaction or script
-OWN_CALLS = re.compile(r"cmdstat_(info|hints\|\w+) calls")   # of this test, and of the server behind a feed
+OWN_CALLS = re.compile(r"cmdstat_(info|hints\|\w+|ts\._\w+) calls")   # of this test, and of the server behind a feed or a rule
 
 
 class Call(NamedTuple):

@@ -9,6 +9,7 @@
 
 #include "core/error.h"
 #include "modules/builtin/builtin.h"
+#include "modules/calls.h"
 #include "modules/keyspace/object.h"
 
 static void run_nothing(struct gf_exec *x)
@@ -252,7 +253,11 @@ Test(registry, numbers_and_names_every_row)
     for (uint32_t i = 0; i < gf_registry_rows(registry); i++)
         cr_expect_eq(gf_registry_row_id(registry, gf_registry_row(registry, i)), i);
     for (uint32_t i = 0; i < gf_registry_count(registry); i++)
-        cr_expect_eq(gf_registry_at(registry, i), gf_registry_row(registry, i));
+        cr_expect_eq(gf_registry_at(registry, i)->more_flags & GF_INTERNAL, 0);
+    cr_expect_eq(gf_registry_at(registry, 0), gf_registry_row(registry, 0));
+    for (uint32_t i = 1; i < gf_registry_count(registry); i++)
+        cr_expect_lt(gf_registry_row_id(registry, gf_registry_at(registry, i - 1)),
+                     gf_registry_row_id(registry, gf_registry_at(registry, i)));
     size = gf_registry_row_name(registry, gf_registry_row_id(registry, row), text);
     cr_expect(
         gf_bytes_equal((struct gf_bytes){.data = text, .size = size}, GF_BYTES("command|docs")));

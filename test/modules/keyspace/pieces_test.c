@@ -333,9 +333,11 @@ Test(pieces, bloom_filter_is_what_it_was_at_the_last_piece)
 Test(pieces, time_series)
 {
     script_run(&(struct script){
-        .fills = COMMANDS("TS.ADD k ## #.# ON_DUPLICATE LAST", "TS.INCRBY k #.#"),
-        .changes = COMMANDS("TS.ADD k ## # ON_DUPLICATE SUM", "TS.DEL k #? #??", "TS.INCRBY k #",
-                            "TS.ALTER k LABELS a #"),
+        .fills = COMMANDS("TS.ADD k ## #.# DUPLICATE_POLICY LAST",
+                          "TS.MADD k ## # k ## # k ## # k ## # k ## # k ## # k ## # k ## # k ## # "
+                          "k ## # k ## # k ## # k ## # k ## # k ## # k ## #"),
+        .changes = COMMANDS("TS.ADD k ## # ON_DUPLICATE SUM", "TS.MADD k ## # k ## # k ## #",
+                            "TS.DEL k 1## 2##", "TS.INCRBY k #", "TS.ALTER k LABELS a #"),
     });
 }
 
