@@ -1,8 +1,8 @@
-/* A command that calls other commands, like a script in C. So it reaches keys that it does not name,
+/* A command that calls others, like a script in C. So it reaches keys that it does not name,
  * on any core and node: keys that a value refers to, or that a search of all keys finds.
  *
  * The row has GF_CALLS in its `more_flags`. Its `run` then gets a gf_exec without keyspaces, for
- * which gf_calls_of is not NULL. It reads its words, calls, and answers. The log has only the calls.
+ * which gf_calls_of is not NULL. It reads, calls, and answers. The log has only the calls.
  *
  *     names keys    Its calls are one transaction. It must call a read of each other key before its
  *                   first write: until then it can begin again, so it cannot deadlock.
@@ -30,7 +30,7 @@ enum gf_calls_flag {
 
 struct gf_calls {
     struct gf_exec exec; /* with `args`, `reply`, `command`, `now_ms`, `db` and `pace` */
-    /* Runs a command that has keys, in the same database. Returns its reply in RESP2, which is valid
+    /* Runs a command that has keys, in the same database. Returns its reply in RESP2, valid
      * until the next call. That is empty once the transaction has failed. */
     struct gf_bytes (*call)(struct gf_calls *calls, const struct gf_bytes *words, uint32_t count);
     /* Runs the request itself like any command, with keyspaces. That answers it. */

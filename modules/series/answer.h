@@ -11,7 +11,7 @@ void gf_series_reply_rows(struct gf_exec *x, const struct gf_series_rows *rows);
 /* gf_series_reply_last - the only row, as TS.GET has it. */
 void gf_series_reply_last(struct gf_reply *reply, const struct gf_series_rows *rows);
 
-/* gf_series_reply_entries - in RESP3 a map. In RESP2 an array, each element of which has the name. */
+/* gf_series_reply_entries - in RESP3 a map. In RESP2 an array, whose elements have the name. */
 void gf_series_reply_entries(struct gf_reply *reply, uint64_t count);
 
 /* gf_series_reply_entry - begins one of those, which has `count` elements beside its name. */

@@ -35,7 +35,7 @@ const char *gf_series_period_parse(struct gf_args *args, struct gf_period *ret_p
     return NULL;
 }
 
-/* Such as -21.5. One division of two exact numbers rounds as strtod does, in a tenth of the time. */
+/* Such as -21.5. One division of two exact numbers rounds as strtod does, and much faster. */
 static bool short_decimal_parse(struct gf_bytes word, double *ret_value)
 {
     bool is_negative = word.size > 0 && word.data[0] == '-';

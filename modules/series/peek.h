@@ -62,6 +62,6 @@ bool gf_peek_head(const struct gf_peek *peek, struct gf_series_head *ret_head);
 /* gf_peek_confirms - it was a question for the head, and that has this link. */
 bool gf_peek_confirms(const struct gf_peek *peek, bool is_target, struct gf_bytes key);
 
-/* gf_series_facts_save - for TS.INFO: the count of samples, the memory, the first and the last time,
+/* gf_series_facts_save - for TS.INFO: the count of samples, the memory, the first and last time,
  * and the count of blocks. `has_blocks` adds the two times, the count and the size of each. */
 void gf_series_facts_save(const struct gf_series *series, bool has_blocks, struct gf_saver *saver);

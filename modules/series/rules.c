@@ -16,7 +16,7 @@
 #define NO_RULE GF_SERIES_ERROR("compaction rule does not exist")
 #define EDIT_WORDS_MAX 7u
 
-/* ---- TS._EDIT key verb other-key ... ----------------------------------------------------------- */
+/* ---- TS._EDIT key verb other-key ... --------------------------------------------------------- */
 
 struct edit {
     struct gf_exec *x;

@@ -55,7 +55,7 @@ static enum gf_txn_verdict read_alone(struct gf_batch *batch, struct gf_call *ca
     return verdict == GF_TXN_GO ? gf_hold_lock(hold, NULL, 0) : verdict;
 }
 
-/* After a write it cannot begin again. A script sees to that itself; over nodes, writes are undone. */
+/* After a write it cannot begin again. A script sees to that; over nodes, writes are undone. */
 static void call_run(struct gf_compound *compound, struct gf_call *call)
 {
     struct gf_batch *batch = compound->batch;
