@@ -32,6 +32,35 @@ bool gf_vectors_array_reserve(struct gf_vectors_array *array, uint32_t index)
     return array->chunks[chunk] != NULL;
 }
 
+static bool first_chunk_resize(struct gf_vectors_array *array, uint32_t count)
+{
+    size_t size_before;
+    char *chunk;
+
+    if (array->chunks_count == 0 && !array_grow(array, 1))
+        return false;
+    size_before = gf_alloc_size(array->chunks[0]);
+    chunk = gf_realloc_try(GF_MEMORY_DATA, array->chunks[0], (size_t)count * array->item_size);
+    if (!chunk)
+        return false;
+    array->chunks[0] = chunk;
+    array->memory += gf_alloc_size(chunk) - size_before;
+    return true;
+}
+
+bool gf_vectors_array_resize(struct gf_vectors_array *array, uint32_t count)
+{
+    uint32_t unused = (count - 1) / GF_VECTORS_CHUNK + 1;
+
+    if (unused < array->chunks_count) {
+        array->memory -= gf_alloc_size(array->chunks[unused]);
+        gf_free(GF_MEMORY_DATA, array->chunks[unused]);
+        array->chunks[unused] = NULL;
+    }
+    return count <= GF_VECTORS_CHUNK ? first_chunk_resize(array, count)
+                                     : gf_vectors_array_reserve(array, count - 1);
+}
+
 void gf_vectors_array_deinit(struct gf_vectors_array *array, struct gf_pace *pace)
 {
     for (uint32_t i = 0; i < array->chunks_count; i++) {

@@ -15,6 +15,10 @@ struct gf_vectors_array {
 /* gf_vectors_array_reserve - makes the item exist; new items are zeroes. False without memory. */
 bool gf_vectors_array_reserve(struct gf_vectors_array *array, uint32_t index);
 
+/* gf_vectors_array_resize - instead of that, for an array whose count changes by one at a time. A
+ * short one then takes little memory, but its items move, and new ones hold anything. */
+bool gf_vectors_array_resize(struct gf_vectors_array *array, uint32_t count);
+
 void gf_vectors_array_deinit(struct gf_vectors_array *array, struct gf_pace *pace);
 
 static inline bool gf_vectors_array_has(const struct gf_vectors_array *array, uint32_t index)

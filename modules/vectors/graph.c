@@ -42,16 +42,6 @@ static float between(const struct layer *layer, uint32_t a, uint32_t b)
                                      layer->budget);
 }
 
-/* The index of the link to `node`, or the count. */
-static uint32_t links_find(const struct gf_vectors_links *links, uint32_t node)
-{
-    uint32_t at = 0;
-
-    while (at < links->count && links->items[at].node != node)
-        at++;
-    return at;
-}
-
 static void insert_sorted(struct gf_vectors_link *items, uint32_t count, uint32_t node,
                           float distance)
 {
@@ -60,18 +50,28 @@ static void insert_sorted(struct gf_vectors_link *items, uint32_t count, uint32_
     items[count] = (struct gf_vectors_link){.node = node, .distance = distance};
 }
 
-static void links_remove(struct gf_vectors_links *links, uint32_t node)
+static void end_add(const struct layer *layer, uint32_t node, uint32_t other, float distance)
 {
-    uint32_t at = links_find(links, node);
+    struct gf_vectors_links *links = links_of(layer, node);
+
+    insert_sorted(links->items, links->count++, other, distance);
+    gf_vectors_tell_relinked(layer->vectors, node, layer->number);
+}
+
+static void end_remove(const struct layer *layer, uint32_t node, uint32_t other)
+{
+    struct gf_vectors_links *links = links_of(layer, node);
+    uint32_t at = gf_vectors_links_find(links, other);
 
     GF_ASSERT(at < links->count);
     links->count--;
     memmove(&links->items[at], &links->items[at + 1], (links->count - at) * sizeof(*links->items));
+    gf_vectors_tell_relinked(layer->vectors, node, layer->number);
 }
 
 static bool are_linked(const struct layer *layer, uint32_t a, uint32_t b)
 {
-    return links_find(links_of(layer, a), b) < links_of(layer, a)->count;
+    return gf_vectors_links_find(links_of(layer, a), b) < links_of(layer, a)->count;
 }
 
 static void link_add(const struct layer *layer, uint32_t a, uint32_t b)
@@ -79,14 +79,14 @@ static void link_add(const struct layer *layer, uint32_t a, uint32_t b)
     float distance = between(layer, a, b);
 
     GF_ASSERT(a != b && room_of(layer, a) > 0 && room_of(layer, b) > 0);
-    insert_sorted(links_of(layer, a)->items, links_of(layer, a)->count++, b, distance);
-    insert_sorted(links_of(layer, b)->items, links_of(layer, b)->count++, a, distance);
+    end_add(layer, a, b, distance);
+    end_add(layer, b, a, distance);
 }
 
 static void link_remove(const struct layer *layer, uint32_t a, uint32_t b)
 {
-    links_remove(links_of(layer, a), b);
-    links_remove(links_of(layer, b), a);
+    end_remove(layer, a, b);
+    end_remove(layer, b, a);
 }
 
 /* Whether two shorter links lead to where link number `index` leads. */
@@ -270,7 +270,7 @@ static void remove_from_layer(const struct layer *layer, uint32_t node)
     struct gf_vectors_links *orphans = links_of(layer, node);
 
     for (uint32_t i = 0; i < orphans->count; i++)
-        links_remove(links_of(layer, orphans->items[i].node), node);
+        end_remove(layer, orphans->items[i].node, node);
     for (uint32_t i = 1; i < orphans->count; i++)
         reconnect(layer, orphans, i);
     for (uint32_t i = 0; i < orphans->count; i++)

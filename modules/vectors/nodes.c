@@ -10,10 +10,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/hash.h"
-#include "core/random.h"
 #include "modules/vectors/graph.h"
-
-#define LEVEL_MAX 15u
 
 static uint32_t *bucket_of(const struct gf_vectors *vectors, uint32_t hash)
 {
@@ -101,9 +98,7 @@ static bool node_init(struct gf_vectors *vectors, struct gf_vectors_node *node, 
     vectors->nodes_memory += gf_alloc_size(copy);
     if (!vectors->options.hnsw)
         return true;
-    while (node->level < LEVEL_MAX &&
-           gf_random_next(&vectors->level_seed) % vectors->options.m == 0)
-        node->level++;
+    node->level = gf_vectors_draw_level(vectors, &vectors->level_seed);
     node->layers =
         gf_alloc_zero_try(GF_MEMORY_DATA, (node->level + 1) * gf_vectors_layer_size(vectors));
     vectors->nodes_memory += gf_alloc_size(node->layers);

@@ -31,6 +31,7 @@ static const struct {
     [GF_VECTOR_BFLOAT16] = {.size = 2, .exponent = GF_BFLOAT16},
     [GF_VECTOR_INT8] = {.size = 1},
     [GF_VECTOR_UINT8] = {.size = 1},
+    [GF_VECTOR_BITS] = {.size = 8},
 };
 
 size_t gf_vector_size(const struct gf_vector_space *space)
@@ -76,6 +77,8 @@ bool gf_vector_put(const struct gf_vector_space *space, char *data, uint32_t ind
         return put_byte(element, number, INT8_MIN, INT8_MAX);
     case GF_VECTOR_UINT8:
         return put_byte(element, number, 0, UINT8_MAX);
+    case GF_VECTOR_BITS:
+        return false;
     case GF_VECTOR_FLOAT64:
         memcpy(element, &number, sizeof(double));
         break;

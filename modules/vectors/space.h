@@ -8,7 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GF_VECTOR_DIM_MAX 32768u /* sums over 8-bit elements then fit in 31 bits */
+#define GF_VECTOR_DIM_MAX 32768u         /* sums over 8-bit elements then fit in 31 bits */
+#define GF_VECTOR_PRODUCT_DIM_MAX 65536u /* ... as do sums of products of signed ones */
 
 enum gf_vector_type {
     GF_VECTOR_FLOAT32,
@@ -17,8 +18,9 @@ enum gf_vector_type {
     GF_VECTOR_BFLOAT16,
     GF_VECTOR_INT8,
     GF_VECTOR_UINT8,
+    GF_VECTOR_BITS, /* an element is 64 bits, and L2 counts those that differ; not in FT.CREATE */
 };
-#define GF_VECTOR_TYPES_COUNT 6
+#define GF_VECTOR_TYPES_COUNT 6 /* that have a name */
 
 enum gf_vector_metric {
     GF_VECTOR_L2,     /* the square of the Euclidean distance */

@@ -108,6 +108,20 @@ INLINE int32_t sum_bytes(enum gf_vector_type type, struct operands of)
     return sum;
 }
 
+INLINE uint32_t sum_bits(struct operands of)
+{
+    uint32_t sum = 0;
+
+    for (size_t i = 0; i < of.dim; i++) {
+        uint64_t a, b;
+
+        memcpy(&a, of.a + i * sizeof(a), sizeof(a));
+        memcpy(&b, of.b + i * sizeof(b), sizeof(b));
+        sum += (uint32_t)__builtin_popcountll(of.term == GF_VECTOR_PRODUCT ? a & b : a ^ b);
+    }
+    return sum;
+}
+
 INLINE double sum_by_type(enum gf_vector_type type, struct operands of)
 {
     switch (type) {
@@ -121,6 +135,8 @@ INLINE double sum_by_type(enum gf_vector_type type, struct operands of)
         return sum_bytes(GF_VECTOR_INT8, of);
     case GF_VECTOR_UINT8:
         return sum_bytes(GF_VECTOR_UINT8, of);
+    case GF_VECTOR_BITS:
+        return sum_bits(of);
     case GF_VECTOR_FLOAT64:
         break;
     }

@@ -25,14 +25,11 @@ static struct gf_vectors_options options_complete(struct gf_vectors_options opti
     return options;
 }
 
-struct gf_vectors *gf_vectors_create(const struct gf_vectors_options *options, uint64_t seed)
+void gf_vectors_init(struct gf_vectors *vectors, const struct gf_vectors_options *options,
+                     uint64_t seed)
 {
-    struct gf_vectors *vectors = gf_alloc_try(GF_MEMORY_DATA, sizeof(*vectors));
     size_t size = gf_vector_size(&options->space);
 
-    GF_ASSERT(options->space.dim >= 1 && options->space.dim <= GF_VECTOR_DIM_MAX);
-    if (!vectors)
-        return NULL;
     *vectors = (struct gf_vectors){
         .options = options_complete(*options),
         .vector_size = size,
@@ -45,6 +42,15 @@ struct gf_vectors *gf_vectors_create(const struct gf_vectors_options *options, u
         .unlinked.words.item_size = sizeof(uint64_t),
         .dead.words.item_size = sizeof(uint64_t),
     };
+}
+
+struct gf_vectors *gf_vectors_create(const struct gf_vectors_options *options, uint64_t seed)
+{
+    struct gf_vectors *vectors = gf_alloc_try(GF_MEMORY_DATA, sizeof(*vectors));
+
+    GF_ASSERT(options->space.dim >= 1 && options->space.dim <= GF_VECTOR_DIM_MAX);
+    if (vectors)
+        gf_vectors_init(vectors, options, seed);
     return vectors;
 }
 

@@ -13,12 +13,14 @@
 
 #include <math.h>
 
+#include "core/random.h"
 #include "modules/vectors/bits.h"
 #include "modules/vectors/vectors.h"
 
 #define GF_VECTORS_M_MIN 8u /* with fewer links, removals tear the graph apart */
 #define GF_VECTORS_LINKS_MAX (2 * GF_VECTORS_M_MAX)
 #define GF_VECTORS_EF_MAX 4096u
+#define GF_VECTORS_LEVEL_MAX 15u
 
 struct gf_vectors_link {
     uint32_t node;
@@ -36,8 +38,13 @@ struct gf_vectors_node {
     char *layers;            /* a gf_vectors_links for each layer from 0 to `level`; owned */
     uint32_t level;
     uint32_t first_entry;
-    uint32_t hash;
-    uint32_t next; /* in its bucket, or among the free nodes */
+    union {
+        struct {
+            uint32_t hash;
+            uint32_t next; /* in its bucket, or among the free nodes */
+        };
+        void *label; /* of a point (points.h); owned */
+    };
 };
 
 struct gf_vectors_entry {
@@ -75,7 +82,24 @@ struct gf_vectors {
     struct gf_vectors_bits dead;     /* nodes of the graph without an entry */
     uint32_t tended;                 /* the node that gf_vectors_tend has taken last ... */
     bool is_tending;                 /* ... and is paused at */
+
+    void (*relinked)(void *watcher, uint32_t node, uint32_t layer); /* after a change; or NULL */
+    void *watcher;
 };
+
+/* gf_vectors_init - as gf_vectors_create, in the caller's memory. */
+void gf_vectors_init(struct gf_vectors *vectors, const struct gf_vectors_options *options,
+                     uint64_t seed);
+
+/* gf_vectors_draw_level - each layer has one in M of the nodes of the layer below. */
+static inline uint32_t gf_vectors_draw_level(const struct gf_vectors *vectors, uint64_t *seed)
+{
+    uint32_t level = 0;
+
+    while (level < GF_VECTORS_LEVEL_MAX && gf_random_next(seed) % vectors->options.m == 0)
+        level++;
+    return level;
+}
 
 static inline struct gf_vectors_node *gf_vectors_node(const struct gf_vectors *vectors,
                                                       uint32_t number)
@@ -118,6 +142,23 @@ static inline struct gf_vectors_links *gf_vectors_links(const struct gf_vectors 
 {
     return (void *)(gf_vectors_node(vectors, node)->layers +
                     layer * gf_vectors_layer_size(vectors));
+}
+
+/* gf_vectors_links_find - the index of the link to `node`, or the count. */
+static inline uint32_t gf_vectors_links_find(const struct gf_vectors_links *links, uint32_t node)
+{
+    uint32_t at = 0;
+
+    while (at < links->count && links->items[at].node != node)
+        at++;
+    return at;
+}
+
+static inline void gf_vectors_tell_relinked(const struct gf_vectors *vectors, uint32_t node,
+                                            uint32_t layer)
+{
+    if (vectors->relinked)
+        vectors->relinked(vectors->watcher, node, layer);
 }
 
 /* gf_vectors_measure - the distance to a node; infinite if it is free. May pause, and end the

@@ -19,6 +19,8 @@ static bool is_wanted(const struct gf_vectors_walk *walk, uint32_t node)
 
     if (!walk->filter)
         return number != 0 || walk->finds_dead;
+    if (walk->finds_dead)
+        return walk->filter->has(walk->filter->context, node);
     while (number && gf_budget_step(walk->budget, 1)) {
         const struct gf_vectors_entry *entry = gf_vectors_entry(walk->vectors, number);
 

@@ -8,7 +8,7 @@ struct gf_vectors_walk {
     struct gf_budget *budget;
     struct gf_vector target;
     const struct gf_vectors_filter *filter; /* other nodes are crossed but not found; or NULL */
-    bool finds_dead; /* nodes without an entry; otherwise they are only crossed */
+    bool finds_dead; /* nodes without an entry, too; the filter is then asked about nodes */
     uint32_t layer;
     uint32_t start;      /* a node of that layer */
     uint32_t ef;         /* how many nodes to find */
