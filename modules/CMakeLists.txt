@@ -139,12 +139,25 @@ gf_library(modules
   vectors/bits.c
   vectors/graph.c
   vectors/nodes.c
+  vectors/points.c
   vectors/scratch.c
   vectors/search.c
   vectors/space.c
   vectors/sums.c
   vectors/vectors.c
   vectors/walk.c
+
+  vectorsets/filter.c
+  vectorsets/filter_match.c
+  vectorsets/order.c
+  vectorsets/quantize.c
+  vectorsets/rdb.c
+  vectorsets/reads.c
+  vectorsets/request.c
+  vectorsets/set.c
+  vectorsets/similar.c
+  vectorsets/type.c
+  vectorsets/writes.c
 
   lua/api.c
   lua/code.c

@@ -5,4 +5,5 @@ gf_library(protocol
   rdb/crc64.c rdb/cursor.c rdb/entry.c rdb/functions.c rdb/lzf.c rdb/packed.c rdb/payload.c
   rdb/reader.c rdb/requests.c rdb/stream_node.c rdb/stream_reader.c rdb/stream_requests.c
   rdb/indexes.c rdb/value_requests.c rdb/values.c rdb/writer.c
+  rdb/vector_set.c
 )

@@ -30,6 +30,7 @@ static const char *const length_formats[GF_RDB_KIND_MODULE] = {
     [GF_RDB_KIND_LIST] = "LLEN %b",   [GF_RDB_KIND_SET] = "SCARD %b",
     [GF_RDB_KIND_ZSET] = "ZCARD %b",  [GF_RDB_KIND_HASH] = "HLEN %b",
     [GF_RDB_KIND_STREAM] = "XLEN %b", [GF_RDB_KIND_TRIE] = "FT.SUGLEN %b",
+    [GF_RDB_KIND_VSET] = "VCARD %b",
 };
 
 /* Bytes of a buffer that may still move. */
@@ -120,7 +121,8 @@ static bool goes_by_commands(struct page *page, const struct key *key)
     if (fits && key->value.size <= WHOLE_SIZE_MAX)
         return false;
     kind = reader_open(page, key);
-    if (fits && (kind < GF_RDB_KIND_LIST || kind > GF_RDB_KIND_HASH) && kind != GF_RDB_KIND_TRIE)
+    if (fits && (kind < GF_RDB_KIND_LIST || kind > GF_RDB_KIND_HASH) && kind != GF_RDB_KIND_TRIE &&
+        kind != GF_RDB_KIND_VSET)
         return false;
     if (kind == GF_RDB_KIND_UNKNOWN || kind == GF_RDB_KIND_MODULE ||
         gf_stream_rdb_has_marks(&page->reader))

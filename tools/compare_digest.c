@@ -8,6 +8,7 @@
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/stream_reader.h"
 #include "protocol/rdb/values.h"
+#include "protocol/rdb/vector_set.h"
 
 struct digest {
     enum gf_rdb_kind kind;
@@ -30,6 +31,14 @@ static uint64_t with_number(uint64_t hash, uint64_t number)
 static uint64_t with_id(uint64_t hash, struct gf_rdb_id id)
 {
     return gf_hash64(&id, sizeof(id), hash);
+}
+
+static uint64_t with_vector(uint64_t hash, const struct gf_rdb_vector *vector)
+{
+    struct gf_bytes data = {vector->vector.data, gf_vset_vector_size(&vector->shape)};
+
+    hash = gf_hash64(&vector->shape, sizeof(vector->shape), hash);
+    return with_text(gf_hash64(&vector->vector.norm, sizeof(float), hash), data);
 }
 
 /* A HyperLogLog has two forms, and a count that any reader may renew. */
@@ -64,6 +73,8 @@ static void element_add(void *context, const struct gf_rdb_element *element)
         digest->sum += hash_of_document(element->text);
     else if (digest->kind == GF_RDB_KIND_BLOOM) /* the header has logarithms, which may differ */
         digest->chain = with_number(digest->chain, element->iterator > 1 ? hash : 0);
+    else if (digest->kind == GF_RDB_KIND_VSET)
+        digest->sum += with_vector(with_text(hash, element->value), element->vector);
     else if (digest->kind == GF_RDB_KIND_ZSET)
         digest->sum += gf_hash64(&score, sizeof(score), hash);
     else if (digest->kind == GF_RDB_KIND_TRIE)

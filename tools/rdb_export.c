@@ -21,6 +21,7 @@
 #include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/trie.h"
+#include "protocol/rdb/vector_set.h"
 #include "protocol/rdb/requests.h"
 #include "protocol/rdb/writer.h"
 #include "shards/storage/log/partial.h"
@@ -146,7 +147,7 @@ static bool type_is_exported(const struct export *export, const char *type)
             return true;
     return !export->skip_modules &&
            (strcmp(type, GF_RDB_JSON_NAME) == 0 || strcmp(type, GF_RDB_BLOOM_NAME) == 0 ||
-            strcmp(type, GF_RDB_TRIE_NAME) == 0);
+            strcmp(type, GF_RDB_TRIE_NAME) == 0 || strcmp(type, GF_RDB_VSET_NAME) == 0);
 }
 
 static void module_skip(struct export *export, struct gf_bytes key, const char *type)

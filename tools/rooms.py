@@ -71,6 +71,7 @@ ROOMS = {
         "search": "FT.SEARCH: from its arguments to its rows",
         "query": "the query language: parsing, matching and scoring",
         "index": "a schema, and one core's index of documents",
+        "vectorsets": "vector sets, and their filters",
         "vectors": "nearest neighbours, exact and by HNSW",
         "json": "the JSON commands",
         "jsonpath": "paths into documents",

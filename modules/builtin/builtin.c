@@ -24,6 +24,7 @@
     X(geo) X(geo_query)                                                                     \
     X(json) X(json_get) X(json_set) X(json_mset) X(json_arrays) X(json_scalars)             \
         X(json_inspect)                                                                     \
+    X(vset) X(vset_reads) X(vset_similar)                                                   \
     X(hyperloglog) X(hll_selftest)                                                          \
     X(generic) X(rename) X(expire) X(scan) X(sort) X(dump) X(object) X(memory) X(database)  \
     X(command) X(debug_keys)                                                                \

@@ -6,6 +6,7 @@
 #include "modules/shapes/dict_defrag.h"
 #include "modules/streams/stream.h"
 #include "modules/suggest/dictionary.h"
+#include "modules/vectorsets/set.h"
 #include "modules/zsets/zsets.h"
 
 bool gf_object_defrag(const struct gf_object *object, struct gf_defrag_walk *walk)
@@ -24,6 +25,8 @@ bool gf_object_defrag(const struct gf_object *object, struct gf_defrag_walk *wal
         return gf_stream_defrag(gf_object_pointer(object), walk);
     case GF_TYPE_SUGGESTIONS:
         return gf_suggestions_defrag(gf_object_pointer(object), walk);
+    case GF_TYPE_VECTOR_SET:
+        return gf_vset_defrag(gf_object_pointer(object), walk);
     default:
         return true;
     }

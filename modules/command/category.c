@@ -42,6 +42,7 @@ static const struct category {
     {.name = "@topk", .group = "topk"},
     {.name = "@tdigest", .group = "tdigest"},
     {.name = "@timeseries", .group = "timeseries"},
+    {.name = "@vectorset"},
     {.name = "@coordination", .group = "coordination"},
 };
 

@@ -10,6 +10,7 @@
 #include "modules/streams/stream_rdb.h"
 #include "modules/strings/strings.h"
 #include "modules/suggest/dictionary.h"
+#include "modules/vectorsets/rdb.h"
 #include "modules/zsets/zsets.h"
 #include "protocol/rdb/document.h"
 #include "protocol/rdb/payload.h"
@@ -177,6 +178,8 @@ static uint32_t value_dump(struct gf_exec *x, struct gf_object *object, struct g
         return gf_stream_rdb_write(gf_object_pointer(object), chain, &x->pace);
     case GF_TYPE_JSON:
         return document_dump(object, chain, &x->pace);
+    case GF_TYPE_VECTOR_SET:
+        return gf_vset_rdb_write(gf_object_pointer(object), chain, &x->pace);
     case GF_TYPE_BLOOM:
         return bloom_dump(gf_object_pointer(object), chain, &x->pace);
     case GF_TYPE_SUGGESTIONS:

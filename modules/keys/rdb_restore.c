@@ -12,6 +12,7 @@
 #include "modules/sets/sets.h"
 #include "modules/streams/stream_rdb.h"
 #include "modules/suggest/dictionary.h"
+#include "modules/vectorsets/rdb.h"
 #include "modules/zsets/zsets.h"
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/values.h"
@@ -143,6 +144,14 @@ static void bloom_build(struct build *build)
         build_give(build, &(struct gf_value){.type = GF_TYPE_BLOOM, .pointer = build->bloom});
 }
 
+static void vector_set_build(struct build *build)
+{
+    struct gf_vset *set = gf_vset_rdb_read(&build->reader);
+
+    if (set)
+        build_give(build, &(struct gf_value){.type = GF_TYPE_VECTOR_SET, .pointer = set});
+}
+
 static void suggestion_add(void *context, const struct gf_rdb_element *element)
 {
     struct build *build = context;
@@ -202,6 +211,9 @@ static void value_build(struct build *build)
         break;
     case GF_RDB_KIND_JSON:
         gf_rdb_elements_read(reader, document_add, build);
+        break;
+    case GF_RDB_KIND_VSET:
+        vector_set_build(build);
         break;
     case GF_RDB_KIND_BLOOM:
         bloom_build(build);

@@ -3,6 +3,7 @@
 
 #include "protocol/rdb/stream_requests.h"
 #include "protocol/rdb/values.h"
+#include "protocol/rdb/vector_set.h"
 
 static const char *const commands[] = {
     [GF_RDB_KIND_STRING] = "SET",         [GF_RDB_KIND_LIST] = "RPUSH",
@@ -76,6 +77,8 @@ void gf_rdb_value_read(struct gf_rdb_reader *reader, struct gf_rdb_requests *req
         gf_rdb_module_skip(reader);
     else if (filling.kind == GF_RDB_KIND_STREAM)
         gf_rdb_stream_requests(reader, requests);
+    else if (filling.kind == GF_RDB_KIND_VSET)
+        gf_rdb_vset_requests(reader, requests);
     else
         gf_rdb_elements_read(reader, element_add, &filling);
     if (requests->words > 0)

@@ -9,6 +9,7 @@
 #include "protocol/rdb/document.h"
 #include "protocol/rdb/trie.h"
 #include "protocol/rdb/packed.h"
+#include "protocol/rdb/vector_set.h"
 
 /* The latest expiry that HPEXPIREAT takes, in the year 4199. Valkey allows later ones. */
 #define FIELD_EXPIRE_MS_MAX ((UINT64_C(1) << 46) - 1)
@@ -263,6 +264,8 @@ static void module_read(struct reading *reading)
         gf_rdb_document_read(reading->reader, reading->visit, reading->context);
     else if (reading->form->kind == GF_RDB_KIND_TRIE)
         gf_rdb_trie_read(reading->reader, reading->visit, reading->context);
+    else if (reading->form->kind == GF_RDB_KIND_VSET)
+        gf_rdb_vset_read(reading->reader, reading->visit, reading->context);
     else
         gf_rdb_bloom_read(reading->reader, reading->visit, reading->context);
 }
@@ -277,6 +280,7 @@ static const struct form *module_form_of(const struct gf_rdb_reader *reader)
         {GF_RDB_JSON_NAME, 2, 4, {.kind = GF_RDB_KIND_JSON, .read = module_read}},
         {GF_RDB_BLOOM_NAME, 2, 4, {.kind = GF_RDB_KIND_BLOOM, .read = module_read}},
         {GF_RDB_TRIE_NAME, 0, 2, {.kind = GF_RDB_KIND_TRIE, .read = module_read}},
+        {GF_RDB_VSET_NAME, 0, 0, {.kind = GF_RDB_KIND_VSET, .read = module_read}},
     };
 
     for (size_t i = 0; i < GF_COUNT(known); i++) {

@@ -16,6 +16,7 @@ enum gf_rdb_kind {
     GF_RDB_KIND_HASH,
     GF_RDB_KIND_JSON,   /* document.h */
     GF_RDB_KIND_BLOOM,  /* bloom.h */
+    GF_RDB_KIND_VSET,   /* vector_set.h */
     GF_RDB_KIND_TRIE,   /* trie.h: suggestions */
     GF_RDB_KIND_STREAM, /* read by gf_rdb_stream_read */
     GF_RDB_KIND_MODULE, /* of any other module: passed over by gf_rdb_module_skip */
@@ -27,6 +28,8 @@ struct gf_rdb_element {
     uint64_t expire_ms;    /* of a field; 0 = never */
     double score;          /* of a sorted set's member, or a suggestion; never NaN */
     uint64_t iterator;     /* of a Bloom filter's chunk, for BF.LOADCHUNK */
+
+    const struct gf_rdb_vector *vector; /* of a vector set's element (vector_set.h); or NULL */
 };
 
 /* Takes one element, whose texts are valid during the call. It may end the reading with

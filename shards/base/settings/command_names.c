@@ -8,7 +8,6 @@ static const char foreign[] =
     "host: post sentinel sflush stralgo trimslots "
     "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
     "armset arnext arop arring arscan arseek arset "
-    "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim "
     "cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations "
     "cluster|migrateslots cluster|migration cluster|syncslots "
     "sentinel|config sentinel|debug sentinel|flushconfig sentinel|get-primary-addr-by-name "
@@ -26,6 +25,7 @@ static const char foreign[] =
 static const char once_free[] =
     "archive clusterscan commandlog delex delifeq digest hotkeys increx migrate msetex "
     "pfselftest psync replconf sync xackdel xcfgset xdelex xidmprecord xnack bf.* ft.* json.* "
+    "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim "
     "rev.* cf.* cms.* tdigest.* topk.* ";
 
 static bool is_among(const char *patterns, struct gf_bytes name)

@@ -8,6 +8,7 @@
 #include "protocol/rdb/bloom.h"
 #include "protocol/rdb/document.h"
 #include "protocol/rdb/trie.h"
+#include "protocol/rdb/vector_set.h"
 #include "protocol/rdb/value_requests.h"
 #include "shards/cluster/transport/resp.h"
 #include "shards/server.h"
@@ -132,7 +133,8 @@ static void key_write(struct gf_outflow_fetch *fetch, struct gf_fetched *fetched
 
 void gf_resend_module_values(struct gf_resend *resend)
 {
-    static const char *const types[] = {GF_RDB_JSON_NAME, GF_RDB_BLOOM_NAME, GF_RDB_TRIE_NAME};
+    static const char *const types[] = {GF_RDB_JSON_NAME, GF_RDB_BLOOM_NAME, GF_RDB_TRIE_NAME,
+                                        GF_RDB_VSET_NAME};
 
     for (uint32_t db = 0; db < resend->fetch.outflow->worker->settings.databases; db++) {
         for (size_t i = 0; i < GF_COUNT(types) && resend->lacks_module_values[db]; i++) {

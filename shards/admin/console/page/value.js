@@ -101,6 +101,15 @@ const TYPES = {
       return [table(['Time, newest first', '>Value'], rows.slice(0, PAGE_ITEMS)), rows[PAGE_ITEMS] && `@${rows[PAGE_ITEMS][0]}`];
     },
   },
+  vectorset: {
+    length: 'VCARD',
+    unit: ['element'],
+    async read(ask) {
+      const [info, names] = await Promise.all([ask('VINFO'), ask('VRANGE', '-', '+', PAGE_ITEMS)]);
+      return [element('div', table(['Vector set', '>Value'], inPairs(info ?? [])),
+                      table(['First elements'], names.map(it => [cell(it)])))];
+    },
+  },
   trietype0: {
     length: 'FT.SUGLEN',
     unit: ['suggestion'],
