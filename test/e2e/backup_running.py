@@ -239,6 +239,7 @@ class Whole(Case):
                     ("CF.ADD", "cuckoo", "a"), ("CMS.INITBYDIM", "counts", 9, 2), ("CMS.INCRBY", "counts", "a", 1),
                     ("TOPK.RESERVE", "top", 2), ("TOPK.ADD", "top", "a"), ("TDIGEST.CREATE", "t"), ("TDIGEST.ADD", "t", 1),
                     *(("FT.SUGADD", "large dictionary", i, i / 3, "PAYLOAD", it) for i, it in enumerate([*large, ""])),
+                    *(("VADD", "large vectors", "VALUES", 2, 1, i, i, "SETATTR", it) for i, it in enumerate([*large, ""])),
                     ("REV.SET", "tree", "/path", "value"), ("SET", "gone", 1, "PX", 1), ("SELECT", 15),
                     ("SADD", "set", 1, "a"), ("RPUSH", "large list", *large), ("PEXPIREAT", "large list", FAR_MS),
                     ("HSET", "large hash", *(word for pair in enumerate(large) for word in pair)),

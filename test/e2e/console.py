@@ -230,6 +230,12 @@ class OneNode(BrowserCase):
         self.click("#key-list", "pages")
         self.sees("#key", "herring")
 
+    def test_vector_sets(self):
+        self.call("VADD", "vectors", "VALUES", 2, 1, 0, "herring")
+        self.open(self.port, "keys")
+        self.click("#key-list", "vectors")
+        self.sees("#key", "int8", "herring", "1 element")
+
     def test_long_values_and_lists_come_in_pages(self):
         self.call("SELECT", 3)
         self.call("MSET", *(word for i in range(1000) for word in (f"key:{i}", i)))

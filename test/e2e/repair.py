@@ -273,6 +273,8 @@ def value_lines(key, odd):
         "zset": [("ZADD", key, *pairs)],
         "stream": [("XADD", key, number + 1, "f", word) for number, word in enumerate(words[1000:1600])],
         "json": [("JSON.SET", key, "$", json.dumps(words))],
+        "vectors": [("VADD", key, "VALUES", 2, 1, number, number, "EF", 8, "SETATTR", word)
+                    for number, word in enumerate(words[1200:1600])],
         "suggestions": [("FT.SUGADD", key, number, 1, "PAYLOAD", word) for number, word in enumerate(words[1200:1600])],
         "counts": [("CMS.INITBYDIM", key, 50000, 2), ("CMS.INCRBY", key, odd, 1)],
         "bloom": [("BF.RESERVE", key, 0.01, 200000), ("BF.ADD", key, odd)],

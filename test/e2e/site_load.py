@@ -35,6 +35,7 @@ WRITES = {
     "json": ("JSON.SET K $ [1]", "JSON.ARRAPPEND K $ N", "JSON.DEL K $[0]", "JSON.MSET K $ [2] K $ [3]"),
     "bloom": ("BF.ADD K M",),
     "sketches": ("CF.ADD K M", "CF.DEL K M", "CF.INSERTNX K ITEMS M M"),
+    "vectorset": ("VADD K VALUES 2 N N M", "VSETATTR K M N", "VREM K M"),
     "hll": ("PFADD K M", "PFMERGE K K", "PFCOUNT K"),
 }
 GENERIC = ("DEL K", "UNLINK K K", "PEXPIRE K T", "PERSIST K", "RENAME K K", "COPY K K REPLACE")

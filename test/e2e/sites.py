@@ -237,6 +237,15 @@ class Merges(Linked):
         self.assertEqual(self.east.ask_all([("LLEN", "long"), ("LLEN", key), ("LINDEX", key, 0)]), [3, 2, b"a"])
         self.east.ask("DEL", *SPREAD_KEYS)
 
+    def test_a_vector_set_goes_whole_up_to_the_limit(self):
+        write(self.east, "VADD s:v VALUES 2 1 0 a; VADD s:v VALUES 2 0 1 b; VREM s:v a; PEXPIRE s:v 900000")
+        self.east.ask("VSETATTR", "s:v", "b", os.urandom(600 << 10))
+        self.refuses(self.east, ("VADD", "s:v", "VALUES", 2, 1, 1, "c", "SETATTR", bytes(600 << 10)), "1 MiB")
+        settle(*self.sites)
+        self.both(self.sites, ("VSIM", "s:v", "VALUES", 2, 1, 1), [b"b"])
+        self.both(self.sites, ("PEXPIRETIME", "s:v"), self.east.ask("PEXPIRETIME", "s:v"))
+        self.east.ask("DEL", "s:v")
+
     def test_each_document_of_one_command_has_its_own_limit(self):
         text = '"' + "x" * (600 << 10) + '"'
         self.east.ask("JSON.MSET", "s:{d}1", "$", text, "s:{d}2", "$", text)

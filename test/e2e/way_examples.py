@@ -42,6 +42,7 @@ SAMPLES = {
     "tdigest": ["TDIGEST.CREATE @", "TDIGEST.ADD @ 1 2 3"],
     "suggestions": ["FT.SUGADD @ hello 1"],
     "series": ["TS.ADD @ 10 1.5 LABELS x 1", "TS.ADD @ 20 2"],
+    "vectorset": ['VADD @ VALUES 2 1 0 a SETATTR {"n":1}'],
     "tree": ["REV.SET @ /a 1", "REV.LEASE @ GRANT 100000000"],
     "missing": [],
 }
@@ -65,6 +66,9 @@ ts.add @series 30 3; ts.alter @series RETENTION 99; ts.create @missing; ts.decrb
 ts.createrule @series @series AGGREGATION avg 10; ts.get @series; ts.incrby @series 1 TIMESTAMP 30; ts.info @series
 ts.madd @series 30 3 @series 30 4; ts.nrange 2 @series @series - +; ts.nrevrange 2 @series @series - +
 ts.deleterule @series @series; ts.range @series - + LATEST; ts.read @series - BLOCK 1 1; ts.revrange @series - +
+vadd @vectorset VALUES 2 0 1 b; vcard @vectorset; vdim @vectorset; vemb @vectorset a; vgetattr @vectorset a
+vinfo @vectorset; vismember @vectorset a; vlinks @vectorset a; vrandmember @vectorset; vrange @vectorset - +
+vrem @vectorset a; vsetattr @vectorset a 1; vsim @vectorset VALUES 2 1 1 WITHSCORES FILTER .n
 json.arrappend @json $.a 3; json.arrindex @json $.a 2; json.arrinsert @json $.a 0 3; json.arrlen @json $.a
 json.arrpop @json $.a; json.arrtrim @json $.a 0 0; json.clear @json $.a; json.debug|memory @json; json.del @json $.a
 json.forget @json; json.get @json $.a; json.merge @json $.n 3; json.mget @json @json @missing $.n

@@ -152,6 +152,7 @@ static const char *const keys[] = {
     [GF_RDB_KIND_HASH] = "hash:0",     [GF_RDB_KIND_STREAM] = "stream:0",
     [GF_RDB_KIND_JSON] = "json:0",     [GF_RDB_KIND_BLOOM] = "bf:0",
     [GF_RDB_KIND_TRIE] = "search:0",   [GF_RDB_KIND_MODULE] = "module",
+    [GF_RDB_KIND_VSET] = "module:0",
 };
 
 /* RESTORE what follows the first key, as a value of that key's type. */

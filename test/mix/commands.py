@@ -30,7 +30,7 @@ class Key(str):
 def is_left_out(plan, template):
     return (not template or plan.without and re.search(plan.without, template)
             or (plan.follower or plan.source) and re.search(r"JSON\.|BF\.|FT\.SUG|\bTS\.", template)
-            or (plan.follower or plan.source) and re.search("@[CDFK]", template)   # sketches have no RDB form
+            or (plan.follower or plan.source) and re.search("@[CDFKv]", template)   # sketches and vector sets
             or plan.source and re.search("XREADGROUP.* 0$", template)   # Redis tells no replica
             or (plan.source or not plan.has_log) and "REV." in template)
 

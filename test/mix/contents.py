@@ -12,6 +12,7 @@ READS = {"string": "GET @", "list": "LRANGE @ 0 -1", "set": "SMEMBERS @", "hash"
          "zset": "ZRANGE @ 0 -1 WITHSCORES", "stream": "XINFO STREAM @ FULL COUNT 0",
          "ReJSON-RL": "JSON.GET @", "MBbloom--": "DUMP @", "revtree": "REV.GET @  PREFIX",
          "TSDB-TYPE": "TS.RANGE @ - +", "trietype0": "DUMP @", "none": "GET @",
+         "vectorset": "VSIM @ FP32 AAAABBBB COUNT 9999 WITHSCORES WITHATTRIBS TRUTH",
          **dict.fromkeys(("MBbloomCF", "CMSk-TYPE", "TopK-TYPE", "TDIS-TYPE"), "DUMP @")}
 QUERIES = {"*": lambda fields: True, "@n:[2 +inf]": lambda fields: float(fields.get("n", 0)) >= 2,
            **{"@tag:{m%d}" % i: lambda fields, i=i: fields.get("tag") == f"m{i}" for i in range(5)}}

@@ -64,6 +64,9 @@ TS.ADD @t %o %i ON_DUPLICATE LAST/SUM/MIN LABELS tag %m; TS.MADD @t %o %i @t %o 
 TS.DEL @t %o %o; TS.ALTER @t RETENTION 0/30; TS.RANGE/TS.REVRANGE @t - + COUNT 5; TS.GET @t
 TS.RANGE @t - + AGGREGATION max,count 7; ?TS.MRANGE - + COUNT 3 FILTER tag=m1 GROUPBY tag REDUCE max
 
+VADD @v FP32 %V %m/%o; VADD @v FP32 %V %o SETATTR %j; VREM @v %m/%o; VSETATTR @v %m %v; VCARD @v
+VSIM @v FP32 %V WITHSCORES COUNT %p EF 2; VSIM @v ELE %m FILTER .n>2; VRANGE @v - + 5; VEMB @v %m
+
 ?REV.SET @r %m %v; ?REV.DEL @r %m _/PREFIX; ?REV.GET @r m PREFIX COUNT 3; ?REV.LEASE @r GRANT %t
 ?REV.SET @r %m %m LEASE %L; ?REV.LOCK @r lock LEASE %L _/QUEUE BLOCK 30
 ?REV.LEASE @r RENEW/REVOKE %L; ?REV.WATCH @r none AFTER 0 BLOCK 30; ?REV.DEL @r lock

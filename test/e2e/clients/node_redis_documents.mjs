@@ -94,6 +94,22 @@ for (const RESP of [2, 3]) {
       await gives(client.keys("fish:*"), []);
     });
 
+    test("vector sets", async () => {
+      await gives(client.vAdd("v", [1, 0], "east", { QUANT: "NOQUANT", SETATTR: { n: 1 } }), true);
+      await gives(client.vAdd("v", [0, 2], "north", { QUANT: "NOQUANT", CAS: true }), true);
+      await gives(client.vSimWithScores("v", "east"), { east: 1, north: 0.5 });
+      await gives(client.vSim("v", [0, 1], { FILTER: ".n == 1", COUNT: 5 }), ["east"]);
+      await gives(client.vEmb("v", "north"), [0, 2]);
+      await gives((await client.vEmbRaw("v", "north")).l2Norm, 2);
+      await gives(client.vLinksWithScores("v", "east"), [{ north: 0.5 }]);
+      await gives(client.vSetAttr("v", "north", { n: 2 }), true);
+      await gives(client.vGetAttr("v", "north"), { n: 2 });
+      await gives(client.vRange("v", "-", "+"), ["east", "north"]);
+      await gives((await client.vInfo("v"))["vector-dim"], 2);
+      await gives(client.vRem("v", "east"), true);
+      await gives(client.vRandMember("v"), "north");
+    });
+
     test("suggestions", async () => {
       await gives(ft.sugGet("names", "h"), null);
       await gives(ft.sugAdd("names", "Hake", 4, { INCR: true, PAYLOAD: "17" }), 1);

@@ -26,6 +26,7 @@ static const struct kind {
     {{"HSETEX k EX 100 FIELDS 1", "", ""}, {"HDEL k", "", NULL}},
     {{"SADD k", NULL, ""}, {"SREM k", NULL, ""}},
     {{"ZADD k", "", ""}, {"ZREM k", NULL, ""}},
+    {{"VADD k VALUES 2 1", "", " M 4 EF 1"}, {"VREM k", NULL, ""}},
     {{"FT.SUGADD k", NULL, " 1"}, {"FT.SUGDEL k", NULL, ""}},
 };
 

@@ -351,6 +351,16 @@ Test(pieces, suggestions_are_what_they_were_at_the_last_piece)
     });
 }
 
+Test(pieces, vector_set_has_the_same_links)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("VADD k VALUES 3 # # -# e# M 4 EF 1",
+                          "VADD k VALUES 3 # ? ? e# M 4 EF 1 SETATTR @"),
+        .changes = COMMANDS("VADD k VALUES 3 # # # e# M 4 EF 1", "VSETATTR k e# #", "VREM k e#",
+                            "VREM k e#", "VREM k e#"),
+    });
+}
+
 Test(pieces, tree_of_revisions_is_what_it_was_at_the_last_piece)
 {
     script_run(&(struct script){

@@ -21,6 +21,7 @@ static const struct {
     {"ReJSON-RL", "JSON.MERGE", "$ {\"", "\":[1,2.5]}", 400},
     {"MBbloom--", "BF.INSERT", "ERROR 1e-9 CAPACITY 2 EXPANSION 600 ITEMS ", "", 100},
     {"revtree", "REV.SET", "/", " value", 100},
+    {"vectorset", "VADD", "VALUES 2 1 2 ", " EF 8 M 4 SETATTR value", 100},
     {"trietype0", "FT.SUGADD", "", " 1.5 PAYLOAD value", 100},
     {"tally", "TALLY.ADD", "", " 1", 50},
 };
