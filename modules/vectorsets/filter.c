@@ -194,12 +194,12 @@ static bool symbol_add(struct compiler *c, uint8_t index)
 
 static bool symbol_read(struct compiler *c)
 {
-    for (uint8_t i = 0; i < GF_COUNT(symbols); i++) {
+    for (size_t i = 0; i < GF_COUNT(symbols); i++) {
         struct gf_bytes text = gf_bytes_of(symbols[i].text);
 
         if (gf_bytes_equal(gf_text_head(c->rest, text.size), text)) {
             take(c, text.size);
-            return symbol_add(c, i);
+            return symbol_add(c, (uint8_t)i);
         }
     }
     take_run(c, 0, LETTERS "+-*%/!()<>=|&");

@@ -54,17 +54,17 @@ static bool element_read(struct gf_exec *x, struct search *search)
     return true;
 }
 
+/* As in Redis, a vector of the stored dimension counts as projected already. */
 static bool target_read(struct gf_exec *x, struct search *search)
 {
     const struct gf_vset_shape *shape = &search->set->shape;
     struct gf_vset_input *input = &search->input;
-    bool is_element = gf_args_skip_if(x->args, "ELE");
     bool is_projected;
 
-    if (!(is_element ? element_read(x, search) : gf_vset_input_read(x, input)))
+    if (!(gf_args_skip_if(x->args, "ELE") ? element_read(x, search) : gf_vset_input_read(x, input)))
         return false;
-    is_projected = !is_element && input->dim == shape->input_dim;
-    if (!is_projected && input->dim != shape->dim)
+    is_projected = input->dim != shape->dim;
+    if (is_projected && input->dim != shape->input_dim)
         return gf_vset_refuse_dim(x, shape, input->dim, shape->input_dim > 0);
     search->target = gf_vset_input_quantize(x, input, shape, is_projected);
     return true;

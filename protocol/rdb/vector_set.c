@@ -83,7 +83,9 @@ static bool is_hadamard(const struct gf_vset_shape *shape, struct gf_bytes weigh
         return false;
     for (uint32_t row = 0; row < shape->dim; row++) {
         for (uint32_t column = 0; column < shape->input_dim; column++) {
-            if (memcmp(weights.data, &(uint32_t){weight_bits(size, row, column)}, sizeof(float)))
+            uint32_t bits = weight_bits(size, row, column);
+
+            if (memcmp(weights.data, &bits, sizeof(bits)) != 0)
                 return false;
             weights.data += sizeof(float);
         }

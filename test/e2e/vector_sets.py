@@ -16,7 +16,7 @@ from support.resp import OK, number, plain
 from support.server import Server, flavour_of
 
 REDIS = [path for path in os.environ.get("GF_NEWEST", "").split(";") if flavour_of(path) == "redis"]
-STREAMS = int(os.environ.get("STREAMS", 12))
+STREAMS = int(os.environ.get("STREAMS", 24))
 QUANTIZATIONS = ("Q8", "NOQUANT", "BIN")
 FIELDS = {"n": [0, 1, 2.5, -3, "2"], "s": ["", "a", "ab", 'a"', None], "t": [True, False, {}],
           "a": [[], [1, "a"], [None, 0, [2]]]}
