@@ -35,7 +35,7 @@ size_t gf_vset_vector_size(const struct gf_vset_shape *shape)
 
 float gf_vset_weight_size(const struct gf_vset_shape *shape)
 {
-    return 1 / sqrtf((float)shape->input_dim);
+    return (float)(1 / sqrt(shape->input_dim)); /* in floats, one in five would round otherwise */
 }
 
 static uint32_t bits_of(float number)

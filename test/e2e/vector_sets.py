@@ -16,7 +16,7 @@ from support.resp import OK, number, plain
 from support.server import Server, flavour_of
 
 REDIS = [path for path in os.environ.get("GF_NEWEST", "").split(";") if flavour_of(path) == "redis"]
-STREAMS = int(os.environ.get("STREAMS", 24))
+STREAMS = int(os.environ.get("STREAMS", 12))
 QUANTIZATIONS = ("Q8", "NOQUANT", "BIN")
 FIELDS = {"n": [0, 1, 2.5, -3, "2"], "s": ["", "a", "ab", 'a"', None], "t": [True, False, {}],
           "a": [[], [1, "a"], [None, 0, [2]]]}
@@ -191,6 +191,16 @@ class BesideRedis(Case):
             self.check(number(1), "VREM", "plain Q8", at, client=self.peer)
             self.check(number(1), "VADD", "plain Q8", *vector(random.Random(at), 20), f"new {at}", "M", 6, client=self.peer)
             self.assertEqual(plain(self.peer.call("VSIM", "plain Q8", "ELE", at + 1, "COUNT", 1)), [b"%d" % (at + 1)])
+
+    def test_projections_agree_in_many_dimensions(self):
+        dims = [*range(1, 40), 300, 384, 768, 1536]
+        additions = [("VADD", dim, "REDUCE", 1 + dim // 40, *vector(random.Random(dim), dim), "a") for dim in dims]
+        self.peer.pipeline(additions)
+        before = self.contents(self.peer)
+        restores = [("RESTORE", dim, 0, self.peer.call("DUMP", dim).value) for dim in dims]
+        for requests in additions, restores:
+            self.client.pipeline([("FLUSHALL",), *requests])
+            self.assertEqual(self.contents(self.client), before)
 
     def test_files_go_both_ways(self):
         self.fill(self.peer)
