@@ -12,18 +12,20 @@ struct gf_regex {
     int32_t *waiting; /* codes for the next position */
     uint32_t pending_count;
     uint32_t waiting_count;
+    bool takes_bytes;
     uint64_t work;      /* codes that were run and not yet charged to a budget */
     uint64_t position;  /* counts on from text to text, so `reached` is never cleared */
     uint64_t reached[]; /* for each code, the last position at which it was pending */
 };
 
-struct gf_regex *gf_regex_create(const struct gf_regex_code *codes, size_t count)
+struct gf_regex *gf_regex_create(const struct gf_regex_code *codes, size_t count, bool takes_bytes)
 {
     size_t each = sizeof(uint64_t) + 2 * sizeof(int32_t) + sizeof(*codes);
     struct gf_regex *regex = gf_alloc_zero_try(GF_MEMORY_OTHER, sizeof(*regex) + count * each);
 
     if (!regex)
         return NULL;
+    regex->takes_bytes = takes_bytes;
     regex->pending = (int32_t *)(regex->reached + count);
     regex->waiting = regex->pending + count;
     regex->codes = memcpy(regex->waiting + count, codes, count * sizeof(*codes));
@@ -53,6 +55,14 @@ int32_t gf_regex_take(struct gf_bytes *text)
     text->data += size;
     text->size -= (size_t)size;
     return character;
+}
+
+static int32_t character_take(const struct gf_regex *regex, struct gf_bytes *text)
+{
+    if (!regex->takes_bytes || text->size == 0)
+        return gf_regex_take(text);
+    text->size--;
+    return gf_regex_character_of((uint8_t)*text->data++);
 }
 
 static bool is_among(int32_t categories, int32_t character)
@@ -91,6 +101,17 @@ static bool class_accepts(const struct gf_regex_code *head, int32_t character)
     return head->is_negated;
 }
 
+/* For \b and \B, both ends of any text are edges. */
+static bool is_posix_edge(int32_t letter, int32_t before, int32_t behind)
+{
+    bool was_word = is_among(GF_REGEX_WORDS, before), is_word = is_among(GF_REGEX_WORDS, behind);
+    bool is_end = before == GF_REGEX_NO_CHARACTER || behind == GF_REGEX_NO_CHARACTER;
+
+    if (letter == '<' || letter == '>')
+        return was_word != is_word && is_word == (letter == '<');
+    return (was_word != is_word || is_end) == (letter == 'b');
+}
+
 /* Whether a code that takes no character lets the match go on between these two. */
 static bool passes(const struct gf_regex_code *code, int32_t before, int32_t behind)
 {
@@ -99,6 +120,8 @@ static bool passes(const struct gf_regex_code *code, int32_t before, int32_t beh
         return before == GF_REGEX_NO_CHARACTER || before == code->number;
     case GF_REGEX_END:
         return behind == GF_REGEX_NO_CHARACTER || behind == code->number;
+    case GF_REGEX_POSIX_EDGE:
+        return is_posix_edge(code->number, before, behind);
     case GF_REGEX_WORD_EDGE:
         return (is_among(GF_REGEX_WORDS, before) != is_among(GF_REGEX_WORDS, behind)) !=
                code->is_negated;
@@ -163,7 +186,7 @@ bool gf_regex_matches(struct gf_regex *regex, struct gf_bytes text, struct gf_bu
         int32_t before = character;
         bool has_matched;
 
-        character = gf_regex_take(&text);
+        character = character_take(regex, &text);
         has_matched = position_run(regex, before, character);
         if (!gf_budget_step(budget, regex->work / CODES_PER_STEP))
             return false;

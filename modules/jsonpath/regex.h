@@ -13,9 +13,16 @@ enum gf_regex_mode {
     GF_REGEX_WHOLE, /* match(): the whole text */
     GF_REGEX_PART,  /* search(): any part of it */
     GF_REGEX_REDIS, /* =~: any part, and a dot also matches a carriage return */
+    GF_REGEX_BYTES, /* any part of a text whose bytes are gf_regex_character_of; knows \< and \> */
 };
 
 struct gf_regex;
+
+/* gf_regex_character_of - a byte beyond ASCII is a private character: no letter, digit or space. */
+static inline int32_t gf_regex_character_of(uint8_t byte)
+{
+    return byte < 0x80 ? byte : 0xe000 + byte;
+}
 
 /* gf_regex_compile - gives a program for one core. Returns NULL for an invalid pattern, or if the
  * budget ends. A pattern that is too large or too deep ends the budget. */

@@ -26,6 +26,7 @@ enum gf_regex_op {
     GF_REGEX_START, /* of the text, or behind the character `number` */
     GF_REGEX_END,   /* of the text, or before the character `number` */
     GF_REGEX_WORD_EDGE,
+    GF_REGEX_POSIX_EDGE, /* `number` is the letter of \b, \B, \< or \> */
     GF_REGEX_ACCEPT,
 };
 
@@ -38,7 +39,7 @@ struct gf_regex_code {
 };
 
 /* gf_regex_create - copies a program. Returns NULL if there is no memory. */
-struct gf_regex *gf_regex_create(const struct gf_regex_code *codes, size_t count);
+struct gf_regex *gf_regex_create(const struct gf_regex_code *codes, size_t count, bool takes_bytes);
 
 /* gf_regex_take - removes the first character of `text`. A byte that is no UTF-8 is U+FFFD. */
 int32_t gf_regex_take(struct gf_bytes *text);

@@ -178,6 +178,12 @@ static bool group_parse(struct compiler *c)
     return gf_rest_accept(&c->rest, ")");
 }
 
+static bool posix_edge_accept(struct gf_bytes *rest)
+{
+    return gf_rest_accept(rest, "\\b") || gf_rest_accept(rest, "\\B") ||
+           gf_rest_accept(rest, "\\<") || gf_rest_accept(rest, "\\>");
+}
+
 static bool atom_parse(struct compiler *c)
 {
     int32_t line_end = c->flags & HAS_LINES ? '\n' : GF_REGEX_NO_CHARACTER;
@@ -193,6 +199,8 @@ static bool atom_parse(struct compiler *c)
         return emit(c, CODE(START, .number = line_end));
     if (gf_rest_accept(&c->rest, "$"))
         return emit(c, CODE(END, .number = line_end));
+    if (c->mode == GF_REGEX_BYTES && posix_edge_accept(&c->rest))
+        return emit(c, CODE(POSIX_EDGE, .number = c->rest.data[-1]));
     if (gf_rest_accept(&c->rest, "\\b") || gf_rest_accept(&c->rest, "\\B"))
         return emit(c, CODE(WORD_EDGE, .is_negated = c->rest.data[-1] == 'B'));
     return !gf_rest_is_at(&c->rest, "*+?{") && item_parse(c, &item) && emit(c, item);
@@ -305,7 +313,7 @@ struct gf_regex *gf_regex_compile(struct gf_bytes pattern, enum gf_regex_mode mo
     struct gf_regex *regex = NULL;
 
     if (pattern_parse(&c)) {
-        regex = gf_regex_create(codes(&c), (size_t)count(&c));
+        regex = gf_regex_create(codes(&c), (size_t)count(&c), mode == GF_REGEX_BYTES);
         if (!regex)
             gf_budget_close(budget, GF_BUDGET_NO_MEMORY);
     }
