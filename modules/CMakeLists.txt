@@ -253,6 +253,18 @@ gf_library(modules
   document/splice.c
   document/tables.c
 
+  arrays/array.c
+  arrays/block.c
+  arrays/call.c
+  arrays/grep.c
+  arrays/posix_regex.c
+  arrays/read.c
+  arrays/reduce.c
+  arrays/tree.c
+  arrays/tree_pieces.c
+  arrays/type.c
+  arrays/write.c
+
   bloom/bloom.c
   bloom/bloom_items.c
   bloom/filter.c

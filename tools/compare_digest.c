@@ -5,6 +5,7 @@
 #include "modules/document/parse.h"
 #include "modules/strings/hll.h"
 #include "protocol/rdb/functions.h"
+#include "protocol/rdb/array.h"
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/stream_reader.h"
 #include "protocol/rdb/values.h"
@@ -69,6 +70,8 @@ static void element_add(void *context, const struct gf_rdb_element *element)
 
     if (digest->kind == GF_RDB_KIND_LIST)
         digest->chain = with_number(digest->chain, hash);
+    else if (digest->kind == GF_RDB_KIND_ARRAY)
+        digest->sum += with_number(hash, element->iterator);
     else if (digest->kind == GF_RDB_KIND_JSON)
         digest->sum += hash_of_document(element->text);
     else if (digest->kind == GF_RDB_KIND_BLOOM) /* the header has logarithms, which may differ */
@@ -132,6 +135,8 @@ uint64_t digest_of_value(struct gf_bytes payload, uint64_t now_ms)
     digest.kind = gf_rdb_value_kind(&reader);
     if (digest.kind == GF_RDB_KIND_STREAM)
         gf_rdb_stream_read(&reader, &stream, &digest);
+    else if (digest.kind == GF_RDB_KIND_ARRAY)
+        digest.chain = with_number(0, gf_rdb_array_read(&reader, element_add, &digest));
     else if (digest.kind >= GF_RDB_KIND_STRING && digest.kind <= GF_RDB_KIND_TRIE)
         gf_rdb_elements_read(&reader, element_add, &digest);
     else

@@ -48,7 +48,8 @@ static const char usage[] =
     "  --password TEXT    for AUTH; the variable REDISCLI_AUTH does the same, unseen by others\n"
     "  --version NUMBER   of the RDB format: 10 for Redis 7.0 and later and all Valkeys "
     "(default),\n"
-    "                     11, 12 for Redis 7.4 and later, 80 for Valkey 9 and later\n"
+    "                     11, 12 for Redis 7.4 and later, 14 for Redis 8.8 and later, which\n"
+    "                     arrays need, 80 for Valkey 9 and later\n"
     "  --skip-modules     leave out values of modules, also JSON, Bloom filters, suggestions\n"
     "  --accept LIST      write the file in spite of these, separated by commas: trees,\n"
     "                     field-expiry, stream-marks, old-streams, moves, partial\n"
@@ -140,7 +141,7 @@ static void key_write(struct export *export, struct gf_bytes key, int64_t expire
 
 static bool type_is_exported(const struct export *export, const char *type)
 {
-    static const char *const types[] = {"string", "list", "set", "zset", "hash", "stream"};
+    static const char *const types[] = {"string", "list", "set", "zset", "hash", "stream", "array"};
 
     for (size_t i = 0; i < GF_COUNT(types); i++)
         if (strcmp(type, types[i]) == 0)
@@ -404,8 +405,9 @@ static uint32_t version_parse(const char *text)
     uint64_t version;
 
     if (!gf_bytes_parse_u64(gf_bytes_of(text), &version) || version < GF_RDB_VERSION_STREAM_2 ||
-        (version > GF_RDB_VERSION_FIELD_EXPIRY && version != GF_RDB_VERSION_VALKEY))
-        client_fail(CLIENT_USAGE, "--version is 10, 11, 12 or 80");
+        (version > GF_RDB_VERSION_FIELD_EXPIRY && version != GF_RDB_VERSION_ARRAY &&
+         version != GF_RDB_VERSION_VALKEY))
+        client_fail(CLIENT_USAGE, "--version is 10, 11, 12, 14 or 80");
     return (uint32_t)version;
 }
 

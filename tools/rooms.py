@@ -64,6 +64,7 @@ ROOMS = {
         "sites": "the merge of a key that two sites write",
         "keys": "commands on keys of any type",
         "series": "time series, their rules, and queries by label",
+        "arrays": "sparse arrays",
         "suggest": "dictionaries that complete a prefix",
         "revisions": "trees with revisions, leases and locks",
         "hybrid": "FT.HYBRID: one ranking from a query and a vector",

@@ -22,6 +22,7 @@
     X(series) X(series_write) X(series_read) X(series_info) X(series_query)                 \
         X(series_rules) X(series_peek) X(series_found)                                      \
     X(geo) X(geo_query)                                                                     \
+    X(arrays) X(array_write) X(array_read) X(array_reduce) X(array_grep)                    \
     X(json) X(json_get) X(json_set) X(json_mset) X(json_arrays) X(json_scalars)             \
         X(json_inspect)                                                                     \
     X(vset) X(vset_reads) X(vset_similar)                                                   \

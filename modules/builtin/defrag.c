@@ -1,6 +1,7 @@
 /* Chooses the walk by the type. See defrag.h. */
 #include "modules/builtin/defrag.h"
 
+#include "modules/arrays/tree.h"
 #include "modules/keyspace/stub.h"
 #include "modules/lists/deque.h"
 #include "modules/shapes/dict_defrag.h"
@@ -21,6 +22,8 @@ bool gf_object_defrag(const struct gf_object *object, struct gf_defrag_walk *wal
         return gf_zset_tree_defrag(gf_object_pointer(object), walk);
     case GF_TYPE_LIST:
         return gf_deque_defrag(gf_object_pointer(object), walk);
+    case GF_TYPE_ARRAY:
+        return gf_array_tree_defrag(gf_object_pointer(object), walk);
     case GF_TYPE_STREAM:
         return gf_stream_defrag(gf_object_pointer(object), walk);
     case GF_TYPE_SUGGESTIONS:

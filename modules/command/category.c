@@ -44,6 +44,7 @@ static const struct category {
     {.name = "@timeseries", .group = "timeseries"},
     {.name = "@vectorset"},
     {.name = "@coordination", .group = "coordination"},
+    {.name = "@array", .group = "array"},
 };
 
 _Static_assert(GF_COUNT(categories) <= GF_CATEGORIES_MAX, "a category is a bit");

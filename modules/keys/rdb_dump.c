@@ -2,6 +2,7 @@
 #include "modules/keys/rdb_dump.h"
 
 #include "core/reserve.h"
+#include "modules/arrays/type.h"
 #include "modules/bloom/filter.h"
 #include "modules/document/print.h"
 #include "modules/hashes/hashes.h"
@@ -176,6 +177,8 @@ static uint32_t value_dump(struct gf_exec *x, struct gf_object *object, struct g
         return hash_dump(&(struct gf_hash){.x = x, .object = object}, &out);
     case GF_TYPE_STREAM:
         return gf_stream_rdb_write(gf_object_pointer(object), chain, &x->pace);
+    case GF_TYPE_ARRAY:
+        return gf_array_rdb_write(object, chain, &x->pace);
     case GF_TYPE_JSON:
         return document_dump(object, chain, &x->pace);
     case GF_TYPE_VECTOR_SET:

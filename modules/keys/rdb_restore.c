@@ -5,6 +5,7 @@
 #include "modules/keys/rdb_restore.h"
 
 #include "core/alloc.h"
+#include "modules/arrays/type.h"
 #include "modules/bloom/filter.h"
 #include "modules/document/parse.h"
 #include "modules/hashes/hashes.h"
@@ -174,6 +175,13 @@ static void suggestions_build(struct build *build)
         build_give(build, &value);
 }
 
+static void array_build(struct build *build)
+{
+    struct gf_value value = gf_array_rdb_read(&build->reader);
+
+    build_give(build, &value);
+}
+
 static void stream_build(struct build *build)
 {
     struct gf_value value = {.type = GF_TYPE_STREAM, .pointer = gf_stream_create()};
@@ -208,6 +216,9 @@ static void value_build(struct build *build)
     case GF_RDB_KIND_HASH:
         build->hash = (struct gf_hash){.x = &build->x, .key = build->place.key};
         gf_rdb_elements_read(reader, hash_add, build);
+        break;
+    case GF_RDB_KIND_ARRAY:
+        array_build(build);
         break;
     case GF_RDB_KIND_JSON:
         gf_rdb_elements_read(reader, document_add, build);

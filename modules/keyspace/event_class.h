@@ -17,4 +17,5 @@ enum gf_event_class {
     GF_EVENT_CHANGED = 1u << 12, /* no letter: the key is not what it was; for who watches keys */
     GF_EVENT_BARREN = 1u << 13,  /* besides CHANGED: it has nothing new for who waits for the key */
     GF_EVENT_STAMP = 1u << 14,   /* never emitted: a change sets its key's access time */
+    GF_EVENT_ARRAY = 1u << 15,   /* a                                   */
 };

@@ -90,6 +90,7 @@ static const char *rdb_refusal(struct gf_bytes payload)
     case GF_RDB_HASH_EXPIRING:
     case GF_RDB_HASH_LISTPACK_EXPIRING:
         return FIELDS;
+    case GF_RDB_ARRAY:
     case GF_RDB_LIST:
     case GF_RDB_LIST_ZIPLIST:
     case GF_RDB_LIST_QUICKLIST:
@@ -167,7 +168,8 @@ static bool write_grows_whole(const struct gf_site_write *write)
 {
     if (gf_site_write_is_in(write, "string") || !(write->row->flags & GF_GROWS))
         return false;
-    return gf_site_write_is_in(write, "list") || gf_site_write_is_in(write, "json") ||
+    return gf_site_write_is_in(write, "array") ||
+           gf_site_write_is_in(write, "list") || gf_site_write_is_in(write, "json") ||
            gf_site_write_is_in(write, "bf") || gf_site_write_is_in(write, "search") ||
            gf_site_write_is_in(write, "timeseries") || gf_site_write_is_in(write, "module") || gf_site_write_is_of_sketch(write);
 }

@@ -16,6 +16,12 @@ bool gf_rdb_has_field_expiry(const struct gf_rdb_reader *reader)
     return reader->type == GF_RDB_HASH_EXPIRING && !reader->is_valkey;
 }
 
+bool gf_rdb_is_unfit_array(const struct gf_rdb_reader *reader, uint32_t version)
+{
+    return gf_rdb_value_kind(reader) == GF_RDB_KIND_ARRAY &&
+           (version < GF_RDB_VERSION_ARRAY || version >= GF_RDB_VERSION_VALKEY);
+}
+
 bool gf_rdb_is_portable(const struct gf_rdb_reader *reader)
 {
     /* How a listpack begins a text of 16,378, 2,097,146 and 268,435,450 bytes. */
@@ -78,6 +84,8 @@ static void value_write(struct gf_rdb_reader *reader, uint32_t version, struct g
         fields_write(reader, type_in(reader, version), out);
         return;
     }
+    if (gf_rdb_is_unfit_array(reader, version))
+        gf_rdb_fail(&reader->cursor, "it is an array, which needs version 14 and Redis 8.8");
     if (reader->version > version)
         gf_rdb_fail(&reader->cursor, "it is of a later version than the file");
     if (gf_rdb_value_kind(reader) == GF_RDB_KIND_STREAM) {

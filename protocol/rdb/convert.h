@@ -15,6 +15,9 @@ struct gf_rdb_key {
 /* gf_rdb_has_field_expiry - below GF_RDB_VERSION_FIELD_EXPIRY, such fields are written without. */
 bool gf_rdb_has_field_expiry(const struct gf_rdb_reader *reader);
 
+/* gf_rdb_is_unfit_array - an array, and the version has none: it is too old, or Valkey's. */
+bool gf_rdb_is_unfit_array(const struct gf_rdb_reader *reader, uint32_t version);
+
 /* gf_rdb_is_portable - false for a stream that may have an element of one of the three sizes which
  * Redis 8.8 and Valkey 9.1 end differently from earlier servers. The wrong form crashes Redis. */
 bool gf_rdb_is_portable(const struct gf_rdb_reader *reader);

@@ -22,6 +22,7 @@
 #define GF_RDB_VERSION_STREAM_2 10     /* GF_RDB_STREAM_2: Redis 7.0 */
 #define GF_RDB_VERSION_FUNCTION 10     /* GF_RDB_FUNCTION: Redis 7.0 */
 #define GF_RDB_VERSION_FIELD_EXPIRY 12 /* GF_RDB_HASH_EXPIRING: Redis 7.4 */
+#define GF_RDB_VERSION_ARRAY 14        /* GF_RDB_ARRAY: Redis 8.8 */
 #define GF_RDB_VERSION_VALKEY 80       /* Valkey's own magic and types: Valkey 9.0 */
 
 enum gf_rdb_opcode {
@@ -71,6 +72,7 @@ enum gf_rdb_type {
     GF_RDB_HASH_LISTPACK_EXPIRING = 25, /* field, value, expiry or 0 */
     GF_RDB_STREAM_4 = 26,               /* and the ids by which XADD recognises duplicates */
     GF_RDB_STREAM_5 = 27,               /* and pending entries that XNACK has released */
+    GF_RDB_ARRAY = 28,                  /* array.h */
 };
 
 /* A score of GF_RDB_ZSET begins with the size of its text, or is one of these bytes. */

@@ -1,6 +1,7 @@
 /* Elements become SET, RPUSH, SADD, ZADD, HSET, HPEXPIREAT, JSON.SET, BF.LOADCHUNK, FT.SUGADD. */
 #include "protocol/rdb/value_requests.h"
 
+#include "protocol/rdb/array.h"
 #include "protocol/rdb/stream_requests.h"
 #include "protocol/rdb/values.h"
 #include "protocol/rdb/vector_set.h"
@@ -75,6 +76,8 @@ void gf_rdb_value_read(struct gf_rdb_reader *reader, struct gf_rdb_requests *req
 
     if (filling.kind == GF_RDB_KIND_MODULE)
         gf_rdb_module_skip(reader);
+    else if (filling.kind == GF_RDB_KIND_ARRAY)
+        gf_rdb_array_requests(reader, requests);
     else if (filling.kind == GF_RDB_KIND_STREAM)
         gf_rdb_stream_requests(reader, requests);
     else if (filling.kind == GF_RDB_KIND_VSET)

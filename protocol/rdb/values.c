@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/assert.h"
+#include "protocol/rdb/array.h"
 #include "protocol/rdb/bloom.h"
 #include "protocol/rdb/document.h"
 #include "protocol/rdb/trie.h"
@@ -225,6 +226,11 @@ static void quicklist_read(struct reading *reading)
     }
 }
 
+static void array_read(struct reading *reading)
+{
+    (void)gf_rdb_array_read(reading->reader, reading->visit, reading->context);
+}
+
 /* ---- any type ------------------------------------------------------------------------------ */
 
 static const struct form forms[] = {
@@ -255,6 +261,7 @@ static const struct form forms[] = {
                                        GF_RDB_PACKED_LISTPACK},
     [GF_RDB_STREAM_4] = {.kind = GF_RDB_KIND_STREAM},
     [GF_RDB_STREAM_5] = {.kind = GF_RDB_KIND_STREAM},
+    [GF_RDB_ARRAY] = {.kind = GF_RDB_KIND_ARRAY, .read = array_read},
 };
 
 static void module_read(struct reading *reading)

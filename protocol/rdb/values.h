@@ -13,6 +13,7 @@ enum gf_rdb_kind {
     GF_RDB_KIND_LIST,
     GF_RDB_KIND_SET,
     GF_RDB_KIND_ZSET,
+    GF_RDB_KIND_ARRAY, /* array.h */
     GF_RDB_KIND_HASH,
     GF_RDB_KIND_JSON,   /* document.h */
     GF_RDB_KIND_BLOOM,  /* bloom.h */
@@ -27,7 +28,7 @@ struct gf_rdb_element {
     struct gf_bytes value; /* of a field; a suggestion's payload */
     uint64_t expire_ms;    /* of a field; 0 = never */
     double score;          /* of a sorted set's member, or a suggestion; never NaN */
-    uint64_t iterator;     /* of a Bloom filter's chunk, for BF.LOADCHUNK */
+    uint64_t iterator;     /* of a Bloom filter's chunk, for BF.LOADCHUNK; an array's index */
 
     const struct gf_rdb_vector *vector; /* of a vector set's element (vector_set.h); or NULL */
 };

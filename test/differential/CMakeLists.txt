@@ -81,6 +81,10 @@ foreach(name redis-server valkey-server)
                 411 --reference=${reference})
   endforeach()
 endforeach()
+set(reference ${newest})
+list(FILTER reference INCLUDE REGEX "redis-server$")
+seeded_test(differential_arrays 180 differential.py 2 ${GF_DIFFERENTIAL_STREAMS} 421
+            --reference=${reference} --families arrays --option=--command-slice-elements=1)
 gf_add_test(command_list BUILDS release LIMIT 60 LABELS differential
             COMMAND ${GF_PYTHON} ${here}/command_list.py --server $<TARGET_FILE:gofish>
                     redis-server valkey-server ${newest})

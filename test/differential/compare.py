@@ -451,6 +451,17 @@ class _Xinfo:
             for index, items in enumerate(zip(left, right)))
 
 
+ARRAY_FACTS = {b"count", b"len", b"next-insert-index", b"slices", b"slice-size"}
+
+
+def _arinfo(pair):
+    """But for the numbers about the reference's inside."""
+    def told(reply):
+        items = zip(reply.value[::2], reply.value[1::2])
+        return [(name, item if name.value in ARRAY_FACTS else item.kind) for name, item in items]
+    return pair.left.kind == pair.right.kind and told(pair.left) == told(pair.right)
+
+
 def _xinfo(pair):
     return _Xinfo(pair).same(pair.left, pair.right)
 
@@ -534,6 +545,7 @@ RULES = {
     b"client|help": _help,
     b"xpending": _xinfo,
     b"xreadgroup": _xreadgroup,
+    b"arinfo": _arinfo,
     b"xinfo": _xinfo,
     b"xinfo|help": _help,
     b"xgroup|help": _help,

@@ -24,7 +24,7 @@ WORDS = ("allkeys resetkeys allchannels resetchannels +@all +@all +@all allcomma
 DATABASES = ["db=0", "db=1,0", "db=2,0,1", "db=1", "alldbs", "resetdbs", "db=x", "db=-1", "db=0,"]
 MISTAKES = ["bogus", "+bogus", "-@bogus", "#12", "%X~a", "%RR~a", "-select|1", "+config|bogus", "(on)", "!12"]
 CATEGORIES_OF_MODULES = (b"json", b"search", b"bloom", b"coordination",
-                         b"cuckoo", b"cms", b"topk", b"tdigest", b"timeseries", b"vectorset")   # which the reference has not loaded
+                         b"cuckoo", b"cms", b"topk", b"tdigest", b"timeseries", b"vectorset", b"array")   # which the reference has not loaded
 REQUESTS_PER_USER = 40
 
 

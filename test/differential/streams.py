@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import commands_scripts
 import sandbox
+from commands_arrays import ARRAYS
 from commands_bitmaps import BITMAPS
 from commands_clients import CLIENTS
 from commands_dump import DUMP
@@ -51,6 +52,7 @@ FAMILIES = {
 
 # Families that Redis 7.0 lacks: grammar, how often, and the first versions that have all of it.
 NEWER = {
+    "arrays": (ARRAYS, 20, {"redis": (8, 8)}),
     "redis_data": (OF_REDIS, 20, {"redis": (8, 8)}),
     "redis_fields": (FIELDS_OF_REDIS, 12, {"redis": (8, 8)}),
     "valkey_fields": (FIELDS_OF_VALKEY, 12, {"valkey": (9, 1)}),

@@ -235,6 +235,7 @@ class Whole(Case):
                     ("HPEXPIREAT", "hash", FAR_MS, "FIELDS", 1, "brief"), ("SET", b"\0 \r\n", "", "PXAT", FAR_MS),
                     ("XADD", "stream", "1-1", "a", 1), ("XGROUP", "CREATE", "stream", "group", 0),
                     ("XREADGROUP", "GROUP", "group", "reader", "STREAMS", "stream", ">"),
+                    ("ARRING", "array", 2, "a", "b", "c"), ("ARINSERT", "large array", *large),
                     ("JSON.SET", "json", "$", '{"a":[1,2.5]}'), ("BF.ADD", "bloom", "a"),
                     ("CF.ADD", "cuckoo", "a"), ("CMS.INITBYDIM", "counts", 9, 2), ("CMS.INCRBY", "counts", "a", 1),
                     ("TOPK.RESERVE", "top", 2), ("TOPK.ADD", "top", "a"), ("TDIGEST.CREATE", "t"), ("TDIGEST.ADD", "t", 1),

@@ -211,6 +211,12 @@ class OneNode(BrowserCase):
         self.sees("#key pre", "cod")
         self.assertGreater(resp.plain(self.call("OBJECT", "IDLETIME", "cold")), 3600)
 
+    def test_arrays(self):
+        self.call("ARMSET", "array", 7, "seven", 2 ** 64 - 2, "last")
+        self.open(self.port, "keys")
+        self.click("#key-list", "array")
+        self.sees("#key", "seven", "18446744073709551614", "2 elements")
+
     def test_documents_and_bloom_filters(self):
         self.call("JSON.SET", "document", "$", '{"fish":"魚"}')
         self.call("BF.MADD", "filter", "a", "b")

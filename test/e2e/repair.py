@@ -268,6 +268,7 @@ def value_lines(key, odd):
         "small": [("SET", key, odd)],
         "string": [("SETRANGE", key, 400000, "end"), ("SETRANGE", key, 200000, odd)],
         "list": [("RPUSH", key, *words)],
+        "array": [("ARINSERT", key, *words)],
         "set": [("SADD", key, *words)],
         "hash": [("HSET", key, *pairs)],
         "zset": [("ZADD", key, *pairs)],

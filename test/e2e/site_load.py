@@ -32,6 +32,7 @@ WRITES = {
              "ZREMRANGEBYSCORE K 0 N", "ZUNIONSTORE K 2 K K", "GEOADD K N N M", "BZPOPMIN K K 0.01"),
     "list": ("RPUSH K M M", "LPUSH K M", "LPOP K", "LTRIM K 0 3", "LMOVE K K LEFT RIGHT", "SORT K ALPHA STORE K",
              "BLMOVE K K LEFT LEFT 0.01"),
+    "array": ("ARINSERT K M", "ARRING K 3 M", "ARDEL K 0", "ARSEEK K 1"),
     "json": ("JSON.SET K $ [1]", "JSON.ARRAPPEND K $ N", "JSON.DEL K $[0]", "JSON.MSET K $ [2] K $ [3]"),
     "bloom": ("BF.ADD K M",),
     "sketches": ("CF.ADD K M", "CF.DEL K M", "CF.INSERTNX K ITEMS M M"),

@@ -53,6 +53,7 @@ class Merges(Linked):
         ("RPUSH K a", "RPUSH K b", "RPUSH K c", "LRANGE K 0 -1", [b"a", b"b", b"c"]),
         ("RPUSH K a b", "LPOP K; LPUSH K x", "LPOP K; LINSERT K BEFORE b y", "LLEN K", 3),
         ("RPUSH K a b c", "LREM K 1 b", "LINSERT K AFTER a y", "LRANGE K 0 -1", [b"a", b"y", b"c"]),
+        ("ARSET K 0 a", "ARSET K 1 b", "ARSET K 2 c", "ARGETRANGE K 0 2", [b"a", None, b"c"]),
         ("DEL K", "SETBIT K 1 1", "SETBIT K 70 1", "BITCOUNT K", 2),
         ("DEL K", "PFADD K a b", "PFADD K b c", "PFCOUNT K", 3),
         ("DEL K", "BF.ADD K a", "BF.MADD K b c", "BF.MEXISTS K a b c", [1, 1, 1]),

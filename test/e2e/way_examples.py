@@ -30,6 +30,7 @@ SAMPLES = {
     "sortedset": ["ZADD @ 1 a 2 b 3 c"],
     "hash": ["HSET @ a 1 b 2 f1 3", "HPEXPIREAT @ 4500000000000 FIELDS 1 b"],
     "stream": ["XADD @ 1-1 f v", "XADD @ 1-2 f v", "XGROUP CREATE @ g1 0", "XCLAIM @ g1 alice 0 1-1 TIME 1 FORCE"],
+    "array": ["ARINSERT @ a 1 2.5", "ARSET @ 9 b"],
     "geo": ["GEOADD @ 13.36 38.11 Palermo 15.08 37.5 Catania"],
     "hyperloglog": ["PFADD @ a b"],
     "string": ["SET @ 10 PXAT 4500000000000"],

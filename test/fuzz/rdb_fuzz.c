@@ -27,6 +27,8 @@ const struct gf_bytes fuzz_seeds[] = {
              "\100\002\100\100\002\000\005\010\060\000\000\006\000\200\001\000\002\001\000"),
     GF_BYTES("\007\001k\201\266\270\236\267\052\136\320\002\002\001\005\003Ab\000\004\000\000"
              "\000\000\000\000\370\077\005\002p\000\002\000\000"),
+    GF_BYTES("\034\001a\004\001\002\000\000\001s\001\001\377\377\377\377\377\377\377\377"
+             "\005\002\000\000\000\000\000\000\370\077\101\054\003\001t"),
     GF_BYTES("\000\001k\001v"),
     GF_BYTES("\000\001k\300\205"),
     GF_BYTES("\000\001k\302\001\002\003\200"),
@@ -147,6 +149,7 @@ static void fixture_end(void)
 
 /* Keys that the random commands of each type use (support/exec_words.c). */
 static const char *const keys[] = {
+    [GF_RDB_KIND_ARRAY] = "array:0",
     [GF_RDB_KIND_STRING] = "string:0", [GF_RDB_KIND_LIST] = "list:0",
     [GF_RDB_KIND_SET] = "set:0",       [GF_RDB_KIND_ZSET] = "sorted-set:0",
     [GF_RDB_KIND_HASH] = "hash:0",     [GF_RDB_KIND_STREAM] = "stream:0",

@@ -31,6 +31,7 @@ def is_left_out(plan, template):
     return (not template or plan.without and re.search(plan.without, template)
             or (plan.follower or plan.source) and re.search(r"JSON\.|BF\.|FT\.SUG|\bTS\.", template)
             or (plan.follower or plan.source) and re.search("@[CDFKv]", template)   # sketches and vector sets
+            or plan.follower and template.startswith("AR")   # they need export-rdb-version 14
             or plan.source and re.search("XREADGROUP.* 0$", template)   # Redis tells no replica
             or (plan.source or not plan.has_log) and "REV." in template)
 

@@ -10,6 +10,7 @@ DATABASES = range(13)
 STREAM = "feed"   # of feeds.py; a source does not have it
 READS = {"string": "GET @", "list": "LRANGE @ 0 -1", "set": "SMEMBERS @", "hash": "HGETALL @",
          "zset": "ZRANGE @ 0 -1 WITHSCORES", "stream": "XINFO STREAM @ FULL COUNT 0",
+         "array": "ARSCAN @ 0 18446744073709551614",
          "ReJSON-RL": "JSON.GET @", "MBbloom--": "DUMP @", "revtree": "REV.GET @  PREFIX",
          "TSDB-TYPE": "TS.RANGE @ - +", "trietype0": "DUMP @", "none": "GET @",
          "vectorset": "VSIM @ FP32 AAAABBBB COUNT 9999 WITHSCORES WITHATTRIBS TRUTH",
@@ -37,7 +38,7 @@ def essence(plan, kind, value, details):
     match kind:
         case "hash": return sorted(zip(value[::2], value[1::2], details))
         case "stream": return stream_essence(pairs(value), not plan.source)
-        case "revtree": return [*value, details]
+        case "revtree" | "array": return [*value, details]
         case "set": return sorted(value)
         case "zset": return list(zip(value[::2], map(float, value[1::2])))
     return value
@@ -46,6 +47,8 @@ def essence(plan, kind, value, details):
 def details_request(key, kind, value):
     if kind == "hash":
         return ["HPEXPIRETIME", key, "FIELDS", len(value) // 2, *value[::2]]
+    if kind == "array":
+        return ["ARNEXT", key]
     return ["REV.INFO", key, "LOCKS"] if kind == "revtree" else ["PING"]
 
 

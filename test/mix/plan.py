@@ -52,6 +52,7 @@ class Plan:
         self.types += "CDFK" * ("p" in self.types)
         self.types += "t" * ("z" in self.types)
         self.types += "v" * ("j" in self.types)
+        self.types += "a" * ("l" in self.types)
         self.cores = 4 if layout == "single" else 2
         self.source = pick([0, 0, 0, 1])          # the server follows a Redis, and then cuts over
         # After so many requests a key is left alone, so that later writes do not hide a fault.

@@ -34,6 +34,9 @@ ZRANGE @z 0 4 WITHSCORES; BZPOPMIN @z @z %b; ZUNIONSTORE/ZINTERSTORE/ZDIFFSTORE 
 ZRANGESTORE @z @z 0 %i; ZMPOP 2 @z @z MIN; BZMPOP %b 2 @z @z MAX COUNT 900; ZREMRANGEBYRANK @z %p %i
 GEOADD @g %i %i %m; GEOSEARCHSTORE @g @g FROMLONLAT 0 0 BYRADIUS 900 km
 
+ARSET @a %o %v %v; ARMSET @a %M; ARINSERT @a %M; ARRING @a 5/200 %v; ARSEEK @a %o; ARDEL @a %o %p
+ARDELRANGE @a %o %o; ARSCAN @a %o 0 LIMIT 5; ARLASTITEMS @a %p; AROP @a 0 %o SUM; ARGREP @a - + RE m[1-3]
+
 PFADD @p %m %i; PFADD @p %M; PFCOUNT @p _/@p; PFMERGE @p @p @p
 
 XADD @x %X f %v; XADD @x MAXLEN 5 %X f %v; ?XADD @y MAXLEN ~ 5 * f %v; ?XADD @y IDMP %m %m * f v

@@ -149,6 +149,8 @@ def _value(client, key, kind):
         fields = sorted(_call(client, "HKEYS", key))
         return [fields, _call(client, "HMGET", key, *fields),
                 _call(client, "HPEXPIRETIME", key, "FIELDS", len(fields), *fields)]
+    if kind == "array":
+        return [_call(client, "ARSCAN", key, 0, 2 ** 64 - 2), _call(client, "ARNEXT", key)]
     if kind == "MBbloom--":
         return [_call(client, "BF.CARD", key), _call(client, "BF.MEXISTS", key, *range(1000))]
     if kind == "trietype0":

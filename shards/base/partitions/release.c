@@ -56,6 +56,13 @@ static const struct gf_novelty novelties[] = {
     {.name = "site._list", .version = GF_RELEASE_SITE_VERSION},
     {.name = "site._amend", .version = GF_RELEASE_SITE_VERSION},
     {.name = "site.rejoin", .version = GF_RELEASE_SITE_VERSION},
+    {.name = "ardel", .version = 4},
+    {.name = "ardelrange", .version = 4},
+    {.name = "arinsert", .version = 4},
+    {.name = "armset", .version = 4},
+    {.name = "arring", .version = 4},
+    {.name = "arseek", .version = 4},
+    {.name = "arset", .version = 4},
     {0},
 };
 

@@ -6,8 +6,6 @@
 /* A star stands only where go-fish has none of the commands, so a typo leaves nothing open. */
 static const char foreign[] =
     "host: post sentinel sflush stralgo trimslots "
-    "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
-    "armset arnext arop arring arscan arseek arset "
     "cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations "
     "cluster|migrateslots cluster|migration cluster|syncslots "
     "sentinel|config sentinel|debug sentinel|flushconfig sentinel|get-primary-addr-by-name "
@@ -19,10 +17,11 @@ static const char foreign[] =
     "ft.synadd ft._aliasaddifnx "
     "ft._aliasdelifx ft._alterifnx ft._createifnx ft._debug ft._dropifx ft._dropindexifx "
     "bf.load _ft.* graph.* rg.* search.* timeseries.* ts.* tfcall "
-    "tfcallasync tfunction tfunction|* "
-    "@array @timeseries @vectorset ";
+    "tfcallasync tfunction tfunction|* ";
 
 static const char once_free[] =
+    "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
+    "armset arnext arop arring arscan arseek arset "
     "archive clusterscan commandlog delex delifeq digest hotkeys increx migrate msetex "
     "pfselftest psync replconf sync xackdel xcfgset xdelex xidmprecord xnack bf.* ft.* json.* "
     "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim "

@@ -30,7 +30,7 @@ static const char *classes_parse(struct gf_bytes letters, uint32_t *ret_classes)
         !gf_text_has_any(letters, GF_BYTES("KEmn\0")))
         memcpy(text, letters.data, letters.size);
     if (!text[0] || !gf_notify_parse(text, ret_classes))
-        return "ERR EVENTS takes some of the letters Ag$lshzxetd";
+        return "ERR EVENTS takes some of the letters Ag$lshzxetda";
     return NULL;
 }
 

@@ -9,11 +9,11 @@ static const struct {
     char letter;
     uint32_t flag;
 } letters[] = {
-    {'g', GF_EVENT_GENERIC},   {'$', GF_EVENT_STRING},   {'l', GF_EVENT_LIST},
-    {'s', GF_EVENT_SET},       {'h', GF_EVENT_HASH},     {'z', GF_EVENT_ZSET},
-    {'x', GF_EVENT_EXPIRED},   {'e', GF_EVENT_EVICTED},  {'t', GF_EVENT_STREAM},
-    {'d', GF_EVENT_MODULE},    {'n', GF_EVENT_NEW},      {'K', GF_NOTIFY_KEYSPACE},
-    {'E', GF_NOTIFY_KEYEVENT}, {'m', GF_EVENT_KEY_MISS},
+    {'g', GF_EVENT_GENERIC},   {'$', GF_EVENT_STRING},    {'l', GF_EVENT_LIST},
+    {'s', GF_EVENT_SET},       {'h', GF_EVENT_HASH},      {'z', GF_EVENT_ZSET},
+    {'x', GF_EVENT_EXPIRED},   {'e', GF_EVENT_EVICTED},   {'t', GF_EVENT_STREAM},
+    {'d', GF_EVENT_MODULE},    {'a', GF_EVENT_ARRAY},     {'n', GF_EVENT_NEW},
+    {'K', GF_NOTIFY_KEYSPACE}, {'E', GF_NOTIFY_KEYEVENT}, {'m', GF_EVENT_KEY_MISS},
 };
 
 #define ALL_CLASSES                                                                                \
@@ -37,6 +37,8 @@ bool gf_notify_parse(const char *text, uint32_t *ret_flags)
             return false;
         flags |= letters[i].flag;
     }
+    if ((flags & ALL_CLASSES) == ALL_CLASSES) /* they are shown as A, which has arrays too */
+        flags |= GF_EVENT_ARRAY;
     *ret_flags = flags;
     return true;
 }
@@ -48,7 +50,7 @@ void gf_notify_format(uint32_t flags, char *text)
     /* A stands for n as well here, as in Redis, though it does not mean it. */
     if (all) {
         *text++ = 'A';
-        flags &= ~(uint32_t)(ALL_CLASSES | GF_EVENT_NEW);
+        flags &= ~(uint32_t)(ALL_CLASSES | GF_EVENT_ARRAY | GF_EVENT_NEW);
     }
     for (size_t i = 0; i < GF_COUNT(letters); i++) {
         if (flags & letters[i].flag)

@@ -120,6 +120,7 @@ static const struct gf_option_value gf_debug_values[] = {
 static const struct gf_option_value gf_export_rdb_values[] = {
     {.name = "auto", .value = GF_RDB_VERSION_STREAM_2},
     {.name = "12", .value = GF_RDB_VERSION_FIELD_EXPIRY},
+    {.name = "14", .value = GF_RDB_VERSION_ARRAY},
     {.name = "80", .value = GF_RDB_VERSION_VALKEY},
     {0},
 };

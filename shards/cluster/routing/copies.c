@@ -18,7 +18,7 @@
 #include "shards/storage/memory/footprint.h"
 #include "shards/worker.h"
 
-#define ALL_EVENTS (GF_EVENT_CHANGED | (GF_EVENT_CHANGED - 1))
+#define ALL_EVENTS (GF_EVENT_CHANGED | (GF_EVENT_CHANGED - 1) | GF_EVENT_ARRAY)
 #define PURGE_PART 64   /* of maxmemory: larger copies go back to the system at once */
 #define FETCHES_MAX 16u /* in one round trip; their bytes are in memory beside the copies */
 #define PIECES_SIZE_MAX (4 * (size_t)GF_COPY_SIZE_MAX) /* bytes; no honest node sends as many */

@@ -80,6 +80,8 @@ static void value_hand_over(struct gf_outflow_fetch *fetch, struct gf_fetched *f
         marks_leave_out(outflow, fetched);
     if (!gf_fetch_has_database(outflow, fetched->db))
         key_refuse(outflow, fetched, "is beyond export-databases");
+    else if (gf_rdb_is_unfit_array(reader, outflow->terms.rdb_version))
+        key_refuse(outflow, fetched, "is an array: it needs Redis 8.8, and export-rdb-version 14");
     else if (reader->version > outflow->terms.rdb_version)
         key_refuse(outflow, fetched,
                    "has fields that expire, which need Redis 8 or Valkey 9; "

@@ -85,6 +85,9 @@ void gf_export_snapshot_prepare(struct gf_export_sources *sources)
 
     if (outflow->terms.rdb_version == 0)
         outflow->terms.rdb_version = (uint32_t)outflow->worker->settings.export_rdb_version;
+    else if (!outflow->terms.is_valkey && /* Redis 8.8 tells no more than Redis 8.0 */
+             outflow->worker->settings.export_rdb_version == GF_RDB_VERSION_ARRAY)
+        outflow->terms.rdb_version = GF_RDB_VERSION_ARRAY;
     if (outflow->terms.omits_keys)
         return;
     gf_export_sources_ask(sources, GF_WORDS(GF_BYTES("INFO"), GF_BYTES("keyspace")));

@@ -12,7 +12,7 @@
 #include "shards/storage/hints/hints.h"
 #include "shards/worker.h"
 
-#define LETTER_CLASSES (GF_EVENT_CHANGED - 1)
+#define LETTER_CLASSES ((GF_EVENT_CHANGED - 1) | GF_EVENT_ARRAY)
 /* A second event of one change lacks GF_EVENT_CHANGED. departure.h reports expiries. */
 #define CAPTURED_CLASSES                                                                           \
     (GF_EVENT_CHANGED |                                                                            \

@@ -24,6 +24,7 @@ static const struct kind {
     {{"RPUSH k", NULL, ""}, {"LREM k 1", NULL, ""}},
     {{"XADD k", " f", ""}, {"XDEL k", "", NULL}},
     {{"HSETEX k EX 100 FIELDS 1", "", ""}, {"HDEL k", "", NULL}},
+    {{"ARSET k", "", ""}, {"ARDEL k", "", NULL}},
     {{"SADD k", NULL, ""}, {"SREM k", NULL, ""}},
     {{"ZADD k", "", ""}, {"ZREM k", NULL, ""}},
     {{"VADD k VALUES 2 1", "", " M 4 EF 1"}, {"VREM k", NULL, ""}},
@@ -50,8 +51,8 @@ TestSuite(defrag_values, .init = setup, .fini = teardown, .timeout = 120);
 /* Every other element has a block of its own in a dict. */
 static void run(const struct form *form, uint32_t number)
 {
-    int width = number % 2 && form->text[0] != 'F' ? 300 : 40;
-    char line[512];
+    int width = number % 2 && form->text[0] != 'F' ? (form->text[0] == 'A' ? 600 : 300) : 40;
+    char line[1024];
     int size = sprintf(line, "%s", form->text);
 
     if (form->behind_number)

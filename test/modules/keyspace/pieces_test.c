@@ -373,6 +373,24 @@ Test(pieces, tree_of_revisions_is_what_it_was_at_the_last_piece)
     });
 }
 
+Test(pieces, array_is_what_it_was_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("ARSET k # # # #", "ARMSET k ## @ # @@"),
+        .changes = COMMANDS("ARSET k # @", "ARMSET k ## # # #", "ARDEL k # # #", "ARSEEK k #",
+                            "ARDELRANGE k 1#? 1#?", "ARINSERT k # @@"),
+    });
+}
+
+Test(pieces, array_with_long_values_is_what_it_was_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("ARSET k ?? & #", "ARSET k 30 &"),
+        .changes = COMMANDS("ARSET k ?? &", "ARSET k ?? #", "ARDEL k ??", "ARSET k # #"),
+        .is_long = true,
+    });
+}
+
 Test(pieces, hash_is_what_it_was_at_the_last_piece)
 {
     script_run(&(struct script){

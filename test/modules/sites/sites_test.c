@@ -649,6 +649,22 @@ Test(sites, a_value_that_one_write_takes_past_its_limit_is_sent)
     both_answer("BF.CARD k", ":31\r\n");
 }
 
+Test(sites, an_array_goes_whole_and_keeps_its_deadline)
+{
+    given("ARSET k 0 a");
+    given("EXPIREAT k 4000000000");
+    given("ARINSERT k b c");
+    given("ARDEL k 0");
+    both_answer("ARGETRANGE k 0 1", "*2\r\n$-1\r\n$1\r\nc\r\n");
+    both_answer("ARNEXT k", ":2\r\n");
+    both_answer("EXPIRETIME k", ":4000000000\r\n");
+    for (uint32_t i = 0; i < 20000 && site_run(&a, "ARINSERT k z%0100u", i)[0] == ':';)
+        i++;
+    cr_expect(strstr(site_run(&a, "ARINSERT k z%0100u", 0), "1 MiB"));
+    run(&a, "ARDELRANGE k 2 20000");
+    both_answer("ARCOUNT k", ":1\r\n");
+}
+
 Test(sites, a_list_stops_growing_at_its_limit)
 {
     uint32_t count = 0;

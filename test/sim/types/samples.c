@@ -18,6 +18,7 @@ static const struct {
     {"zset", "ZADD", "1.5 ", "", 100},
     {"hash", "HSET", "", " value", 100},
     {"stream", "XADD", "1-* field ", "", 100},
+    {"array", "ARINSERT", "", "", 400},
     {"ReJSON-RL", "JSON.MERGE", "$ {\"", "\":[1,2.5]}", 400},
     {"MBbloom--", "BF.INSERT", "ERROR 1e-9 CAPACITY 2 EXPANSION 600 ITEMS ", "", 100},
     {"revtree", "REV.SET", "/", " value", 100},

@@ -68,6 +68,15 @@ const TYPES = {
       return [table(['ID, newest first', 'Fields'], rows), entries[PAGE_ITEMS]?.[0]];
     },
   },
+  array: {
+    length: 'ARCOUNT',
+    unit: ['element'],
+    async read(ask, at) {
+      const items = await ask('ARSCAN', at, '18446744073709551614', 'LIMIT', PAGE_ITEMS + 1);
+      const rows = items.slice(0, PAGE_ITEMS).map(([index, value]) => [index, cell(value)]);
+      return [table(['Index', 'Element'], rows), items[PAGE_ITEMS]?.[0]];
+    },
+  },
   'ReJSON-RL': {
     length: 'JSON.DEBUG MEMORY',
     unit: ['byte'],
