@@ -14,7 +14,7 @@
 #include "modules/streams/id_tree.h"
 
 #define GF_ARRAY_INDEX_MAX (UINT64_MAX - 1)
-#define GF_ARRAY_BLOCK_COUNT_MAX 128u /* a look-up passes half as many values */
+#define GF_ARRAY_BLOCK_COUNT_MAX 112u /* so many values of 8 or 9 bytes just fill an allocation */
 #define GF_ARRAY_BLOCK_SIZE_MAX 4096u
 #define GF_ARRAY_GAP_ONE 0xfdu
 #define GF_ARRAY_GAP_MANY 0xffu

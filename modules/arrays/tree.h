@@ -1,6 +1,6 @@
 /* A large array: blocks in a B+ tree, ordered by the index from which each of them counts.
  *
- *     tree     [ 0 | 128 | 90000 ]
+ *     tree     [ 0 | 112 | 90000 ]
  *                |    |      |
  *     blocks   a b c  x y    gap z        a value of more than 512 bytes is far: on its own
  *

@@ -93,6 +93,7 @@ class Arrays(ServerCase):
                 for words in (("ARRING", "large", 3000, "x"), ("ARDELRANGE", "numbers", 5, 2000), ("COPY", "large", "copy")):
                     self.assertFalse(client.call(*words).is_error())
             before = content(server)
+            server.kill()
             server.restart(*options)
             self.assertEqual(content(server), before)
 
