@@ -55,6 +55,7 @@ gf_server_bench(bench_everyday     120 compare --load $<TARGET_FILE:load> --ever
 gf_server_bench(bench_beside       120 beside --load $<TARGET_FILE:load>)
 gf_server_bench(bench_cluster      240 cluster --load $<TARGET_FILE:load>)
 gf_server_bench(bench_spread       240 spread --load $<TARGET_FILE:load>)
+gf_server_bench(bench_arrays       120 arrays)
 gf_server_bench(bench_big_key      120 big_key)
 gf_server_bench(bench_backup       120 backup --load $<TARGET_FILE:load> --tool $<TARGET_FILE:backup>)
 gf_server_bench(bench_tls          120 tls)
