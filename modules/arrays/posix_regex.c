@@ -48,7 +48,7 @@ static bool fail(struct translation *t, const char *error)
     return false;
 }
 
-static bool accept(struct translation *t, const char *text)
+static bool takes(struct translation *t, const char *text)
 {
     return gf_rest_accept(&t->rest, text);
 }
@@ -127,7 +127,7 @@ static bool named_class_parse(struct translation *t, struct set *set)
     };
 
     for (size_t i = 0; i < GF_COUNT(classes); i++) {
-        if (!accept(t, classes[i].name))
+        if (!takes(t, classes[i].name))
             continue;
         for (int byte = 0; byte < 0x80; byte++)
             set->has[byte] |= classes[i].has(byte) != 0;
@@ -149,9 +149,9 @@ static bool class_item_parse(struct translation *t, struct set *set, bool is_fir
         t->rest = gf_text_skip(t->rest, 3);
         return at[0] <= at[2] || fail(t, BAD_RANGE);
     }
-    if (accept(t, "[.") || accept(t, "[="))
+    if (takes(t, "[.") || takes(t, "[="))
         return fail(t, INVALID("Unknown collating element"));
-    if (accept(t, "[:"))
+    if (takes(t, "[:"))
         return named_class_parse(t, set);
     if (at[0] == '-' && !is_first && t->rest.size >= 2 && at[1] != ']')
         return fail(t, BAD_RANGE);
@@ -161,9 +161,9 @@ static bool class_item_parse(struct translation *t, struct set *set, bool is_fir
 
 static bool class_parse(struct translation *t)
 {
-    struct set set = {.is_negated = accept(t, "^")};
+    struct set set = {.is_negated = takes(t, "^")};
 
-    for (bool is_first = true; is_first || !accept(t, "]"); is_first = false) {
+    for (bool is_first = true; is_first || !takes(t, "]"); is_first = false) {
         if (!class_item_parse(t, &set, is_first))
             return false;
     }
@@ -175,7 +175,7 @@ static bool class_parse(struct translation *t)
 /* Behind \x: up to two digits, or any number of them in braces. */
 static bool hex_parse(struct translation *t)
 {
-    bool has_braces = accept(t, "{");
+    bool has_braces = takes(t, "{");
     uint32_t number = 0;
 
     for (int count = 0; (has_braces || count < 2) && t->rest.size > 0; count++) {
@@ -184,7 +184,7 @@ static bool hex_parse(struct translation *t)
         number =
             (number < BYTES ? number : BYTES) * 16 + (uint32_t)gf_text_hex_value((char)take(t));
     }
-    if (has_braces && !accept(t, "}"))
+    if (has_braces && !takes(t, "}"))
         return fail(t, NO_BRACE);
     return literal_emit(t, number);
 }
@@ -245,7 +245,7 @@ static bool group_parse(struct translation *t, unsigned flags)
     if (!nested_parse(t, flags))
         return false;
     t->groups_open--;
-    return accept(t, ")") || fail(t, INVALID("Missing ')'"));
+    return takes(t, ")") || fail(t, INVALID("Missing ')'"));
 }
 
 /* Behind "(?". Flags without a group of their own, and comments, open one that is never closed. */
@@ -253,30 +253,30 @@ static bool extension_parse(struct translation *t)
 {
     unsigned flags = flags_parse(t);
 
-    if (accept(t, ":"))
+    if (takes(t, ":"))
         return group_parse(t, flags);
-    if (accept(t, "#")) {
+    if (takes(t, "#")) {
         while (t->rest.size > 0 && t->rest.data[0] != ')')
             take(t);
     }
-    return accept(t, ")") ? nested_parse(t, flags) : fail(t, INVALID("Invalid regexp"));
+    return takes(t, ")") ? nested_parse(t, flags) : fail(t, INVALID("Invalid regexp"));
 }
 
 static bool atom_parse(struct translation *t)
 {
     if (t->is_quoted)
         return literal_emit(t, take(t));
-    if (accept(t, "(?"))
+    if (takes(t, "(?"))
         return extension_parse(t);
-    if (accept(t, "(")) {
+    if (takes(t, "(")) {
         t->groups_count++;
         return group_parse(t, t->flags);
     }
-    if (accept(t, "["))
+    if (takes(t, "["))
         return class_parse(t);
-    if (accept(t, "\\"))
+    if (takes(t, "\\"))
         return escape_parse(t);
-    if (accept(t, "."))
+    if (takes(t, "."))
         return emit(t, t->flags & DOT_AVOIDS_NEWLINE ? "[^\\n]" : "\\P{Cs}");
     if (gf_rest_is_at(&t->rest, "^$"))
         return emit(t, take(t) == '^' ? "^" : "$");
@@ -302,7 +302,7 @@ static int repeats_parse(struct translation *t)
 static bool bounds_parse(struct translation *t)
 {
     int min = repeats_parse(t);
-    bool has_comma = accept(t, ",");
+    bool has_comma = takes(t, ",");
     int max = has_comma ? repeats_parse(t) : min;
 
     if (max >= 0 && min > max)
@@ -311,7 +311,7 @@ static bool bounds_parse(struct translation *t)
         return fail(t, INVALID("Maximum repetition in {} larger than 255"));
     if (t->rest.size == 0)
         return fail(t, NO_BRACE);
-    if (!accept(t, "}") || (min < 0 && !has_comma))
+    if (!takes(t, "}") || (min < 0 && !has_comma))
         return fail(t, BAD_BRACES);
     gf_text_format(&t->out, "{%d,", min < 0 ? 0 : min);
     if (max >= 0)
@@ -340,7 +340,7 @@ static bool piece_parse(struct translation *t)
             enclose(t, start);
         if (!(sign[0] == '{' ? bounds_parse(t) : emit(t, sign)))
             return false;
-        if (!accept(t, "?") && gf_rest_is_at(&t->rest, "*+"))
+        if (!takes(t, "?") && gf_rest_is_at(&t->rest, "*+"))
             return fail(t, INVALID("Invalid use of repetition operators"));
     }
     return true;
@@ -350,11 +350,11 @@ static bool piece_parse(struct translation *t)
 static bool sequence_parse(struct translation *t)
 {
     while (t->rest.size > 0) {
-        if (accept(t, t->is_quoted ? "\\E" : "\\Q"))
+        if (takes(t, t->is_quoted ? "\\E" : "\\Q"))
             t->is_quoted = !t->is_quoted;
         else if (!t->is_quoted && t->groups_open > 0 && t->rest.data[0] == ')')
             break;
-        else if (!t->is_quoted && accept(t, "|"))
+        else if (!t->is_quoted && takes(t, "|"))
             emit(t, "|");
         else if (!piece_parse(t))
             return false;
