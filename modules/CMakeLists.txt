@@ -336,12 +336,14 @@ gf_library(modules
   zsets/zsets_big.c
   zsets/zsets_bounds.c
   zsets/zsets_combine.c
+  zsets/zsets_due.c
   zsets/zsets_operation.c
   zsets/zsets_pop.c
   zsets/zsets_random.c
   zsets/zsets_range.c
   zsets/zsets_rank.c
   zsets/zsets_store.c
+  zsets/zsets_taken.c
   zsets/zsets_type.c
   zsets/zsets_value.c
   zsets/zsets_walk.c
@@ -427,6 +429,7 @@ gf_library(modules
   registry_check.c
   registry_rename.c
   row.c
+  subcall.c
 
   keyspace/access.c
   keyspace/disposal.c

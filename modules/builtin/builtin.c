@@ -16,6 +16,7 @@
     X(sets) X(set_member) X(set_random) X(set_combine)                                      \
     X(hashes) X(hash_field) X(hash_all) X(hash_expire) X(hash_ex)                           \
     X(zsets) X(zset_range) X(zset_rank) X(zset_pop) X(zset_combine) X(zset_random)          \
+        X(zset_due)                                                                         \
     X(streams) X(streams_write) X(streams_range) X(streams_read) X(streams_pending)         \
         X(streams_claim) X(streams_group) X(streams_info)                                   \
         X(streams_delete) X(streams_nack) X(streams_idmp)                                   \

@@ -1,6 +1,7 @@
 /* Both ends of one list: LPUSH, LPOP and their relatives, LLEN. */
 #include "core/assert.h"
 #include "modules/lists/lists.h"
+#include "modules/subcall.h"
 
 /* Pushing. */
 
@@ -21,8 +22,10 @@ static bool push_all(struct gf_exec *x, struct gf_list_value *list, bool front)
     if (!list->quick) /* else it stays one */
         gf_list_grows(x, list, words_size(x->args), gf_args_left(x->args));
     while (gf_args_left(x->args) > 0) {
-        if (gf_list_push(list, gf_args_next(x->args), front))
+        if (gf_list_push(list, gf_args_next(x->args), front)) {
+            gf_subcall_pause(x, 1);
             continue;
+        }
         if (list->deque != NULL)
             gf_list_drop(list, gf_list_count(list) - before, front, NULL);
         gf_list_forget(list);

@@ -24,6 +24,7 @@
 #define SUM "the increments of one site must add up to at most 61 bits: set the counter anew"
 #define EDGE "increment or decrement would overflow, if the other site made the same"
 #define MANY "two sites cannot merge SPOP with a count on more than 1024 members: pop one at a time"
+#define DUE "both sites would hand out the same member when it is due"
 #define CONDITION                                                                                  \
     "this condition could hold at both sites at once: link them with ALLOW-RACES to accept that"
 #define POP "both sites could hand out the same element: link them with ALLOW-RACES to accept that"
@@ -411,13 +412,15 @@ static const char *check_sum(struct gf_site_key *key, const struct gf_site_write
     return refusal;
 }
 
-/* Sorted by name. Blocking writes need no row: they all count as pops. */
+/* Sorted by name. Blocking writes without a row count as pops. */
 static const struct rule rules[] = {
     {.name = "BF.ADD", .check = check_items},
     {.name = "BF.INSERT", .check = check_filter},
     {.name = "BF.LOADCHUNK", .refusal = CHUNKS},
     {.name = "BF.MADD", .check = check_items},
     {.name = "BF.RESERVE", .check = check_filter},
+    {.name = "BZMOVEDUE", .refusal = DUE},
+    {.name = "BZPOPDUE", .refusal = DUE},
     {.name = "CF.INSERT", .check = check_sketch},
     {.name = "CF.INSERTNX", .check = check_sketch},
     {.name = "CF.LOADCHUNK", .refusal = CUCKOO},
@@ -475,7 +478,9 @@ static const struct rule rules[] = {
     {.name = "TOPK.RESERVE", .check = check_sketch},
     {.name = "WATCH", .race = CONDITION},
     {.name = "ZADD", .race = CONDITION, .also_races = scored_has_condition},
+    {.name = "ZMOVEDUE", .refusal = DUE},
     {.name = "ZMPOP", .race = POP},
+    {.name = "ZPOPDUE", .refusal = DUE},
     {.name = "ZPOPMAX", .race = POP},
     {.name = "ZPOPMIN", .race = POP},
 };

@@ -75,6 +75,12 @@ class Case(unittest.TestCase):
         result = self.start(self.page.announce, "mail", address, stop)
         return lambda: (stop.set(), result())
 
+    def worker(self, name, handle):
+        """Returns a function that makes it stop."""
+        stop = threading.Event()
+        result = self.start(self.page.work, name, handle, stop)
+        return lambda: (stop.set(), result())
+
     def token_of(self, path):
         with self.page.lock(path) as holder:
             return holder.token
@@ -89,15 +95,24 @@ class Case(unittest.TestCase):
         self.assertEqual(next(settings), {})
         next_settings = self.start(next, settings)
         self.wait(lambda: self.page.leader("/leader") == "ann")
+        jobs, done = {f"job{i}" for i in range(20)}, set()
+        stops = [self.worker(name, done.add) for name in ("w1", "w2")]
         with self.page.lock("/lock") as holder:
             first = self.start(self.token_of, "/lock")
             self.wait(self.waiters)
             second = self.start(self.token_of, "/lock")
             self.wait(lambda: len(self.waiters()) == 2)
+            for i, job in enumerate(jobs):
+                self.page.schedule(job, time.time() + i / 10)
+            # A write to a tree commits the schedule, as `durability sync` would.
+            self.page.db.pipeline().zadd(self.page.SCHEDULE, {"late": 2e10}).execute_command("REV.SET", "app", "/x", 1).execute()
             before = self.rev("GET", "", "PREFIX")
             fault()
             self.assertEqual(self.rev("GET", "", "PREFIX"), before)
         self.assertTrue(holder.token < first() < second())
+        self.wait(lambda: done == jobs)
+        for stop in stops:
+            stop()
         self.rev("SET", "/config/timeout", 30)
         self.assertEqual(next_settings(), {"/config/timeout": "30"})
         leave()
@@ -181,6 +196,19 @@ class OneNode(Case):
         self.sees(settings, {"/config/new": ""})
         self.page.db.delete("app")
         self.sees(settings, {})
+
+    def test_a_job_outlives_its_worker(self):
+        def crash(_):
+            raise Resigned
+
+        done = []
+        self.page.schedule("later", time.time() + 3600)
+        self.page.schedule("soon", time.time() + 0.1)
+        self.assertRaises(Resigned, self.start(self.page.work, "ann", crash, threading.Event()))
+        stop = self.worker("ann", done.append)
+        self.wait(lambda: done)
+        stop()
+        self.assertEqual((done, self.page.db.keys()), (["soon"], [self.page.SCHEDULE]))
 
     def test_a_missing_password_is_no_outage(self):
         self.page.db.config_set("requirepass", "secret")

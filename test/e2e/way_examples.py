@@ -87,6 +87,8 @@ georadiusbymember @geo Palermo 500 km STORE @missing; georadiusbymember_ro @geo 
 geosearchstore @missing @geo FROMMEMBER Palermo BYRADIUS 500 km; sdiff @set @single; zdiff 2 @sortedset @single
 xreadgroup GROUP g1 bob STREAMS @stream @stream > >; xackdel @stream g1 IDS 1 1-1
 spop @single; xadd @stream 2-1 f v; xclaim @stream g1 bob 0 1-1; xidmprecord @stream p i 1-1
+zpopdue 2 @missing @sortedset; bzpopdue 0 2 @missing @sortedset COUNT 2
+zmovedue @sortedset @list LEFT COUNT 2; bzmovedue @sortedset @list RIGHT 0
 sort @list BY @string* GET @string* STORE @missing; sort_ro @list BY @string* GET @string*
 mget @string @missing @list @string; exists @string @missing @list; touch @string @missing @list
 """

@@ -63,6 +63,10 @@ static const struct gf_novelty novelties[] = {
     {.name = "arring", .version = 4},
     {.name = "arseek", .version = 4},
     {.name = "arset", .version = 4},
+    {.name = "zpopdue", .version = 4},
+    {.name = "bzpopdue", .version = 4},
+    {.name = "zmovedue", .version = 4},
+    {.name = "bzmovedue", .version = 4},
     {0},
 };
 

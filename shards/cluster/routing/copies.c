@@ -5,6 +5,7 @@
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/stub.h"
 #include "modules/registry.h"
+#include "modules/subcall.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/base/stats/stats.h"
 #include "shards/cluster/ownership/parcel.h"
@@ -34,11 +35,12 @@ struct copy {
 
 struct copies {
     struct gf_space space;
-    struct gf_events events;
+    struct gf_remote_events remote;
     struct gf_coordinator *c;
     const struct gf_call *call;
     bool fetches;    /* otherwise all keys are missing */
     bool has_values; /* some key has not been missing */
+    bool has_sent_write;
     uint64_t now_ms; /* of the command */
     struct gf_apart apart;
     struct gf_run run;
@@ -270,7 +272,7 @@ static struct gf_keyspace *space_find(struct gf_space *space, uint32_t db, struc
 static void events_emit(struct gf_events *events, struct gf_exec *x, uint32_t classes,
                         const char *name, uint32_t db, struct gf_bytes key)
 {
-    struct copies *copies = gf_container(events, struct copies, events);
+    struct copies *copies = gf_container(events, struct copies, remote.events);
     bool is_new;
     struct copy *copy = copy_find(copies, db, key, &is_new);
     struct gf_events *real = &copies->c->batch->hold.worker->events.events;
@@ -330,6 +332,23 @@ static void copies_put(struct copies *copies)
 
 /* ---- the run --------------------------------------------------------------------------------- */
 
+/* An error after a write must undo that write. */
+static struct gf_bytes subcall_send(struct gf_remote_events *remote, bool writes,
+                                    const struct gf_bytes *words, uint32_t count)
+{
+    struct copies *copies = gf_container(remote, struct copies, remote);
+    struct gf_call call = *copies->call;
+    struct gf_bytes reply;
+
+    call.caller.resp = 2;
+    call.is_probe = !writes;
+    reply = gf_coordinator_call(copies->c, words[1], &call, words, count);
+    if (gf_resp_is(reply, '-') && copies->has_sent_write)
+        (void)gf_coordinator_fail(copies->c, GF_TXN_NO_MEMORY);
+    copies->has_sent_write |= writes;
+    return is_good(copies, reply) ? reply : GF_BYTES("");
+}
+
 static void copies_init(struct copies *copies, struct gf_coordinator *c, const struct gf_call *call)
 {
     struct gf_worker *worker = c->batch->hold.worker;
@@ -339,7 +358,7 @@ static void copies_init(struct copies *copies, struct gf_coordinator *c, const s
         .space = {.find = space_find,
                   .databases = (uint32_t)worker->settings.databases,
                   .value_mib_max = worker->space.space.value_mib_max},
-        .events = {.wanted = ALL_EVENTS, .emit = events_emit},
+        .remote = {.events = {.wanted = ALL_EVENTS, .emit = events_emit}, .call = subcall_send},
         .c = c,
         .call = call,
         .now_ms = c->batch->hold.slice.now_ms,
@@ -409,7 +428,7 @@ static void command_run(struct copies *copies, struct gf_wait *wait)
     run->in_script = call->in_script;
     run->wait = wait;
     copies->answer.allows = answer_may_grow;
-    copies->apart = (struct gf_apart){.events = &copies->events, .pause = gf_hold_pause};
+    copies->apart = (struct gf_apart){.events = &copies->remote.events, .pause = gf_hold_pause};
     gf_caller_reply(&run->caller, &copies->reply, &copies->answer.chain);
     gf_run_apart(worker, run, &copies->apart);
 }
@@ -445,8 +464,11 @@ void gf_copies_run(struct gf_coordinator *c, const struct gf_call *call, const s
     struct copies copies;
 
     copies_init(&copies, c, call);
-    copies.fetches = true;
-    copies_fetch_named(&copies, keys);
+    copies.fetches = !(call->command->more_flags & GF_COMPOSED);
+    if (copies.fetches)
+        copies_fetch_named(&copies, keys);
+    else
+        copies.remote.events.wanted |= GF_EVENTS_REMOTE;
     if (copies.error.size == 0 && c->failure == GF_TXN_GO)
         command_run(&copies, c->wait);
     if (copies.error.size == 0)

@@ -2,6 +2,7 @@
  *
  * The copies are fetched when the command looks for their keyspaces. So it also works for keys that
  * only the run tells, as with SORT BY. The keys' own nodes emit the command's events.
+ * A composed command (modules/subcall.h) needs no copies: its subcalls go to the keys.
  */
 #pragma once
 

@@ -7,8 +7,9 @@
 
 static uint64_t moves_count(struct gf_worker *worker)
 {
-    static const char *const names[] = {"RENAME", "RENAMENX", "MOVE",      "SWAPDB",    "SMOVE",
-                                        "LMOVE",  "BLMOVE",   "RPOPLPUSH", "BRPOPLPUSH"};
+    static const char *const names[] = {"RENAME",     "RENAMENX", "MOVE",     "SWAPDB",
+                                        "SMOVE",      "LMOVE",    "BLMOVE",   "RPOPLPUSH",
+                                        "BRPOPLPUSH", "ZMOVEDUE", "BZMOVEDUE"};
     const struct gf_registry *registry = worker->plugins->registry;
     uint64_t sum = 0;
 

@@ -99,6 +99,9 @@ static const char *const lines[] = {
     "SMOVE s%u s%u a",
     "SMOVE s%u s%u %u",
     "SMOVE s%u s%u b%u",
+    "ZADD z%u 1 m%u 2 n%u",
+    "ZMOVEDUE z%u l%u LEFT COUNT 1%u",
+    "BZMOVEDUE z%u l%u RIGHT 0",
     "HSETEX h%u EX 100 FIELDS 1 f%u 1.5",
     "HINCRBYFLOAT h%u f%u 0.%u",
     "XADD x%u * field %u",
@@ -119,7 +122,8 @@ static struct {
     {.name = "BLPOP"},    {.name = "BRPOP"},      {.name = "LMPOP"},        {.name = "BLMPOP"},
     {.name = "LMOVE"},    {.name = "BLMOVE"},     {.name = "RPOPLPUSH"},    {.name = "BRPOPLPUSH"},
     {.name = "SMOVE"},    {.name = "ZMPOP"},      {.name = "BZMPOP"},       {.name = "BZPOPMIN"},
-    {.name = "BZPOPMAX"}, {.name = "XREADGROUP"}, {.name = "HINCRBYFLOAT"},
+    {.name = "BZPOPMAX"}, {.name = "XREADGROUP"}, {.name = "HINCRBYFLOAT"}, {.name = "ZPOPDUE"},
+    {.name = "BZPOPDUE"}, {.name = "ZMOVEDUE"},   {.name = "BZMOVEDUE"},
 };
 
 static void count(struct gf_bytes name)

@@ -557,6 +557,15 @@ Test(sites, odd_messages_are_refused)
     cr_expect_eq(b.runs, 0);
 }
 
+Test(sites, nobody_takes_due_members)
+{
+    static const char *const lines[] = {"ZPOPDUE 1 k", "BZPOPDUE 0 1 k", "ZMOVEDUE k l LEFT",
+                                        "BZMOVEDUE k l LEFT 0"};
+
+    for (size_t i = 0; i < GF_COUNT(lines); i++)
+        cr_expect(strstr(site_run(&a, "%s", lines[i]), "when it is due"), "%s", lines[i]);
+}
+
 Test(sites, races_need_the_option)
 {
     static const char *const lines[] = {
