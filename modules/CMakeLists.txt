@@ -337,6 +337,7 @@ gf_library(modules
   zsets/zsets_bounds.c
   zsets/zsets_combine.c
   zsets/zsets_due.c
+  zsets/zsets_move.c
   zsets/zsets_operation.c
   zsets/zsets_pop.c
   zsets/zsets_random.c
@@ -364,6 +365,7 @@ gf_library(modules
   lists/lists_form.c
   lists/lists_middle.c
   lists/lists_move.c
+  lists/lists_move_many.c
   lists/lists_pieces.c
   lists/lists_range.c
   lists/lists_wait.c

@@ -13,10 +13,11 @@
         X(string_compare) X(string_increx)                                                  \
     X(bitmaps) X(bitmap_range) X(bitmap_op) X(bitmap_field)                                 \
     X(lists) X(list_ends) X(list_range) X(list_middle) X(list_move) X(list_wait)            \
+        X(list_move_many)                                                                   \
     X(sets) X(set_member) X(set_random) X(set_combine)                                      \
     X(hashes) X(hash_field) X(hash_all) X(hash_expire) X(hash_ex)                           \
     X(zsets) X(zset_range) X(zset_rank) X(zset_pop) X(zset_combine) X(zset_random)          \
-        X(zset_due)                                                                         \
+        X(zset_due) X(zset_move)                                                            \
     X(streams) X(streams_write) X(streams_range) X(streams_read) X(streams_pending)         \
         X(streams_claim) X(streams_group) X(streams_info)                                   \
         X(streams_delete) X(streams_nack) X(streams_idmp)                                   \

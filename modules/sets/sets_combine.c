@@ -1,4 +1,4 @@
-/* Several sets: SINTER SINTERCARD SUNION SDIFF, SINTERSTORE SUNIONSTORE SDIFFSTORE.
+/* Several sets: SINTER, SUNION and SDIFF, each also with CARD and with STORE.
  *
  * An answer is made while its members are found, from the sets as they are. A result to be stored
  * is collected in a table of its own first, which then becomes the value: the destination may be a
@@ -70,12 +70,12 @@ static bool result_take(struct result *result, const struct gf_packed_view *memb
 {
     char text[GF_PACKED_TEXT_MAX];
 
-    result->count++;
     if (result->reply)
         gf_packed_reply(result->reply, member);
     if (result->dict)
         result->no_memory = gf_dict_put(result->dict, gf_packed_text(member, text), NULL, NULL) ==
                             GF_DICT_NO_MEMORY;
+    result->count = result->dict ? gf_dict_count(result->dict) : result->count + 1;
     return !result->no_memory && result->count < result->limit;
 }
 
@@ -245,45 +245,68 @@ static void sunion(struct gf_exec *x)
         answer_collected(x);
 }
 
-/* A number that is wrong in any way is wrong in the same way. */
-static int64_t next_at_least(struct gf_args *args, int64_t min, enum gf_message_id error)
-{
-    int64_t number;
+/* ---- counted -------------------------------------------------------------------------------- */
 
-    if (!gf_bytes_parse_i64(gf_args_next(args), &number) || number < min) {
-        gf_args_fail(args, error);
-        return min;
+/* Reads all words, and finds the sets. APPROX allows an estimate, but gets the exact count. */
+static bool counted_read(struct gf_exec *x, bool takes_approx, struct sources *sources,
+                         struct result *result)
+{
+    struct gf_args *args = x->args;
+    int64_t keys = gf_args_next_within(args, 1, INT64_MAX, GF_MSG_NUMKEYS);
+    uint32_t first = args->index;
+
+    *result = (struct result){.limit = UINT64_MAX, .pace = &x->pace};
+    if (keys > gf_args_left(args))
+        gf_args_fail(args, GF_MSG_NUMKEYS_TOO_LARGE);
+    if (!gf_args_ok(args, x->reply))
+        return false;
+    args->index += (uint32_t)keys;
+    while (args->error == GF_MSG_NONE) {
+        if (gf_args_left(args) > 1 && gf_args_skip_if(args, "LIMIT"))
+            result->limit = (uint64_t)gf_args_next_within(args, 0, INT64_MAX, GF_MSG_LIMIT_NEGATIVE)
+                                ?: UINT64_MAX;
+        else if (!takes_approx || !gf_args_skip_if(args, "APPROX"))
+            break;
     }
-    return number;
+    if (!gf_args_finish(args, x->reply))
+        return false;
+    args->index = first;
+    return sources_read(x, sources, (uint32_t)keys);
+}
+
+static void answer_count(struct gf_exec *x, combine *operation)
+{
+    struct sources sources;
+    struct result result;
+    struct gf_dict dict;
+
+    if (!counted_read(x, operation == unite, &sources, &result))
+        return;
+    gf_dict_init(&dict, GF_DICT_KEYS, sources.hash_seed);
+    if (operation == unite && sources.count > UNION_LOOKS_MAX)
+        result.dict = &dict;
+    operation(&sources, &result);
+    sources_deinit(&sources);
+    gf_dict_free_paced(&dict, &x->pace);
+    if (result.no_memory)
+        gf_reply_error(x->reply, GF_MSG_OOM);
+    else
+        gf_reply_int(x->reply, (int64_t)result.count);
 }
 
 static void sintercard(struct gf_exec *x)
 {
-    struct gf_args *args = x->args;
-    int64_t keys = next_at_least(args, 1, GF_MSG_NUMKEYS);
-    struct result result = {.limit = UINT64_MAX, .pace = &x->pace};
-    uint32_t first = args->index;
-    struct sources sources;
+    answer_count(x, intersect);
+}
 
-    if (keys > gf_args_left(args)) {
-        gf_args_fail(args, GF_MSG_NUMKEYS_TOO_LARGE);
-        (void)gf_args_ok(args, x->reply);
-        return;
-    }
-    args->index += (uint32_t)keys;
-    while (gf_args_left(args) > 1 && gf_args_skip_if(args, "LIMIT")) {
-        int64_t limit = next_at_least(args, 0, GF_MSG_LIMIT_NEGATIVE);
+static void sunioncard(struct gf_exec *x)
+{
+    answer_count(x, unite);
+}
 
-        result.limit = limit > 0 ? (uint64_t)limit : UINT64_MAX;
-    }
-    if (!gf_args_finish(args, x->reply))
-        return;
-    args->index = first;
-    if (!sources_read(x, &sources, (uint32_t)keys))
-        return;
-    intersect(&sources, &result);
-    sources_deinit(&sources);
-    gf_reply_int(x->reply, (int64_t)result.count);
+static void sdiffcard(struct gf_exec *x)
+{
+    answer_count(x, subtract);
 }
 
 /* ---- stored --------------------------------------------------------------------------------- */
@@ -350,13 +373,13 @@ static void sdiffstore(struct gf_exec *x)
 
 /* ---- rows ----------------------------------------------------------------------------------- */
 
-static uint32_t sintercard_keys_find(const struct gf_bytes *words, uint32_t count,
-                                     uint32_t *ret_indexes, uint32_t max)
+static uint32_t counted_keys_find(const struct gf_bytes *words, uint32_t count,
+                                  uint32_t *ret_indexes, uint32_t max)
 {
     return gf_command_counted_keys(words, count, 1, ret_indexes, max);
 }
 
-static const struct gf_key_spec sintercard_keys[] = {
+static const struct gf_key_spec counted_keys[] = {
     {.flags = GF_KEY_RO | GF_KEY_ACCESS, .begin_index = 1, .step = 1, .counted = true},
 };
 
@@ -374,6 +397,12 @@ static const struct gf_key_spec sinterstore_keys[] = {
 
 #define KEYS {.name = "key", .type = GF_ARG_KEY, .flags = GF_ARG_MULTIPLE}
 #define DESTINATION {.name = "destination", .type = GF_ARG_KEY}
+#define NUMKEYS {.name = "numkeys", .type = GF_ARG_INTEGER}
+#define LIMIT {.name = "limit", .type = GF_ARG_INTEGER, .token = "LIMIT", .flags = GF_ARG_OPTIONAL}
+#define COUNTED                                                                                   \
+    .flags = GF_READ | GF_MOVABLE | GF_SLICED, .arity = -3, .group = "set",                       \
+    .find_keys = counted_keys_find, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,                       \
+    .key_specs = counted_keys, .key_specs_count = GF_COUNT(counted_keys)
 
 static const struct gf_command commands[] = {
     {
@@ -386,15 +415,26 @@ static const struct gf_command commands[] = {
         GF_ARGS(KEYS),
     },
     {
-        .name = "SINTERCARD", .run = sintercard, .flags = GF_READ | GF_MOVABLE | GF_SLICED,
-        .arity = -3, .find_keys = sintercard_keys_find, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
-        .key_specs = sintercard_keys, .key_specs_count = GF_COUNT(sintercard_keys),
-        .since = "7.0.0", .group = "set",
+        .name = "SINTERCARD", .run = sintercard, COUNTED, .since = "7.0.0",
         .complexity = "O(N*M), N = members of the smallest set, M = sets",
         .summary = "How many members several sets have in common.",
-        GF_ARGS({.name = "numkeys", .type = GF_ARG_INTEGER}, KEYS,
-                {.name = "limit", .type = GF_ARG_INTEGER, .token = "LIMIT",
-                 .flags = GF_ARG_OPTIONAL}),
+        GF_ARGS(NUMKEYS, KEYS, LIMIT),
+    },
+    {
+        .name = "SUNIONCARD", .run = sunioncard, COUNTED, .since = "8.10.0",
+        .more_flags = GF_REPLACEABLE, .complexity = "O(N), N = members of all sets",
+        .summary = "How many different members several sets have.",
+        GF_ARGS(NUMKEYS, KEYS,
+                {.name = "approx", .type = GF_ARG_TOKEN, .token = "APPROX",
+                 .flags = GF_ARG_OPTIONAL},
+                LIMIT),
+    },
+    {
+        .name = "SDIFFCARD", .run = sdiffcard, COUNTED, .since = "8.10.0",
+        .more_flags = GF_REPLACEABLE,
+        .complexity = "O(N*M), N = members of the first set, M = sets",
+        .summary = "How many members of a set are not in any of the others.",
+        GF_ARGS(NUMKEYS, KEYS, LIMIT),
     },
     {
         .name = "SINTERSTORE", .run = sinterstore,

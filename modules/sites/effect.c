@@ -5,7 +5,7 @@
 
 #include "core/text.h"
 #include "modules/sets/sets.h"
-#include "modules/zsets/zsets.h"
+#include "modules/zsets/zsets_bounds.h"
 
 struct listing;
 
@@ -134,10 +134,20 @@ static void list_spop(struct listing *listing)
     }
 }
 
+/* The value that members are taken from. */
+static const struct gf_object *source_of(const struct listing *listing)
+{
+    const struct gf_site_write *write = listing->write;
+
+    if (write->row->key_last == 2 && !gf_bytes_equal(write->words[1], listing->key->name))
+        return write->source;
+    return gf_site_find(listing->key, GF_SITE_DATA);
+}
+
 /* The members between two ranks, as ZRANGE counts them. */
 static void ranks_list(struct listing *listing, int64_t first, int64_t last)
 {
-    const struct gf_object *object = gf_site_find(listing->key, GF_SITE_DATA);
+    const struct gf_object *object = source_of(listing);
     int64_t count = (int64_t)gf_site_count(object);
     struct gf_order_pair pair;
     struct gf_zset_walk walk;
@@ -187,6 +197,62 @@ static void list_zmpop(struct listing *listing)
     end_list(listing, gf_bytes_is(end, "MAX"), count > 0 ? count : 1);
 }
 
+/* ZMOVE and BZMOVE. Both keys get exactly the members that will move. */
+static void list_zmove(struct listing *listing)
+{
+    const struct gf_site_write *write = listing->write;
+    const struct gf_object *source = source_of(listing);
+    bool by_score = gf_bytes_is(write->words[3], "BYSCORE");
+    int64_t count = gf_site_word_number(write, gf_site_word_find(write, 4, "COUNT") + 1,
+                                        by_score ? INT64_MAX : 1);
+    struct gf_args args = {.words = write->words, .count = write->count, .index = 4};
+    struct gf_zset_bounds bounds;
+    struct gf_zset_range range;
+    struct gf_zset zset;
+
+    if (!by_score) {
+        end_list(listing, gf_bytes_is(write->words[3], "MAX"), count);
+        return;
+    }
+    gf_zset_bounds_read(&args, GF_ZSET_BY_SCORE, false, &bounds);
+    if (args.error != GF_MSG_NONE || gf_site_kind_of(source) != GF_SITE_ZSET)
+        return;
+    zset = gf_zset_of(source);
+    range = gf_zset_bounds_find(&bounds, &zset);
+    count = count < (int64_t)range.count ? count : (int64_t)range.count;
+    if (count > 0)
+        ranks_list(listing, (int64_t)range.first, (int64_t)range.first + count - 1);
+}
+
+static bool zset_has(const struct gf_object *object, struct gf_bytes member)
+{
+    struct gf_zset zset = gf_zset_of(gf_site_kind_of(object) == GF_SITE_ZSET ? object : NULL);
+    double score;
+
+    return zset.count > 0 && gf_zset_score(&zset, member, &score);
+}
+
+/* The source cannot know what NX and XX will let go, so it looks afterwards. */
+static void list_zmovemember(struct listing *listing)
+{
+    const struct gf_site_write *write = listing->write;
+    const struct gf_object *own = gf_site_find(listing->key, GF_SITE_DATA);
+    uint64_t first = gf_site_word_find(write, 3, "MEMBERS") + 2;
+    uint64_t end = first + (uint32_t)gf_site_word_number(write, first - 1, 0);
+    struct gf_bytes condition = gf_site_word(write, first > 5 ? 3 : end);
+    bool is_source = gf_bytes_equal(write->words[1], listing->key->name);
+
+    if (is_source)
+        listing->verb.effect = GF_SITE_MAY_WRITE;
+    for (uint64_t i = first; i < end && i < write->count; i++) {
+        struct gf_bytes member = write->words[i];
+
+        if (is_source || (zset_has(write->source, member) &&
+                          !gf_bytes_is(condition, zset_has(own, member) ? "NX" : "XX")))
+            gf_site_put_id(listing->ids, GF_SITE_ZSET, member);
+    }
+}
+
 /* Reads a line such as "$5\r\n" of this server's own reply. */
 static size_t reply_next_number(const char **at)
 {
@@ -223,6 +289,7 @@ static void list_range(struct listing *listing)
 static const struct verb verbs[] = {
     {.name = "APPEND", .effect = GF_SITE_EDITS},
     {.name = "BITFIELD", .effect = GF_SITE_EDITS},
+    {.name = "BZMOVE", .effect = GF_SITE_WRITES, .list = list_zmove},
     {.name = "BZMPOP", .effect = GF_SITE_TAKES, .list = list_zmpop},
     {.name = "BZPOPMAX", .effect = GF_SITE_TAKES, .list = list_zpop},
     {.name = "BZPOPMIN", .effect = GF_SITE_TAKES, .list = list_zpop},
@@ -261,6 +328,8 @@ static const struct verb verbs[] = {
     {.name = "SREM", .effect = GF_SITE_WRITES, NAMES(SET, 2, 1)},
     {.name = "ZADD", .effect = GF_SITE_WRITES, .list = list_scored, .step = 2},
     {.name = "ZINCRBY", .effect = GF_SITE_ADDS_REAL, NAMES(ZSET, 3, 1)},
+    {.name = "ZMOVE", .effect = GF_SITE_WRITES, .list = list_zmove},
+    {.name = "ZMOVEMEMBER", .effect = GF_SITE_WRITES, .list = list_zmovemember},
     {.name = "ZMPOP", .effect = GF_SITE_TAKES, .list = list_zmpop},
     {.name = "ZPOPMAX", .effect = GF_SITE_TAKES, .list = list_zpop},
     {.name = "ZPOPMIN", .effect = GF_SITE_TAKES, .list = list_zpop},

@@ -7,6 +7,8 @@
 #include "modules/sites/marks_write.h"
 #include "modules/sites/order.h"
 
+#define COUNTED_MOVE_WORDS 8 /* LMOVEM a b LEFT LEFT COUNT 2 OBO */
+
 enum edit { EDIT_DROP, EDIT_ADD, EDIT_APPEND, EDIT_CHANGE };
 
 struct plan {
@@ -65,14 +67,28 @@ static void plan_mpop(struct plan *plan)
     end_pop(plan, word_is_left(plan, at), gf_site_word_number(plan->write, at + 2, 1));
 }
 
+uint64_t gf_site_list_moved(const struct gf_site_write *write, const struct gf_object *source)
+{
+    uint64_t wanted, length;
+
+    if (write->count < COUNTED_MOVE_WORDS)
+        return 1;
+    wanted = (uint64_t)gf_site_word_number(write, write->count - 2, 0);
+    length = gf_site_order_length(source);
+    return wanted < length ? wanted : length;
+}
+
 static void plan_move(struct plan *plan)
 {
-    bool names_ends = strstr(plan->write->row->name, "MOVE") != NULL;
+    const struct gf_site_write *write = plan->write;
+    bool names_ends = strstr(write->row->name, "MOVE") != NULL;
+    bool is_source = gf_bytes_equal(write->words[1], plan->key->name);
+    uint64_t count = gf_site_list_moved(write, is_source ? plan->list : write->source);
 
-    if (gf_bytes_equal(plan->write->words[1], plan->key->name))
-        end_pop(plan, names_ends && word_is_left(plan, 3), 1);
-    if (gf_bytes_equal(plan->write->words[2], plan->key->name))
-        end_push(plan, !names_ends || word_is_left(plan, 4), 1);
+    if (is_source)
+        end_pop(plan, names_ends && word_is_left(plan, 3), (int64_t)count);
+    if (gf_bytes_equal(write->words[2], plan->key->name))
+        end_push(plan, !names_ends || word_is_left(plan, 4), count);
 }
 
 static int64_t index_of(const struct plan *plan, uint32_t at)
@@ -161,15 +177,16 @@ struct verb {
 
 /* Sorted by name. */
 static const struct verb verbs[] = {
-    {.name = "BLMOVE", .plan = plan_move},     {.name = "BLMPOP", .plan = plan_mpop},
-    {.name = "BLPOP", .plan = plan_pop},       {.name = "BRPOP", .plan = plan_pop},
-    {.name = "BRPOPLPUSH", .plan = plan_move}, {.name = "LINSERT", .plan = plan_insert},
-    {.name = "LMOVE", .plan = plan_move},      {.name = "LMPOP", .plan = plan_mpop},
-    {.name = "LPOP", .plan = plan_pop},        {.name = "LPUSH", .plan = plan_push},
-    {.name = "LPUSHX", .plan = plan_push},     {.name = "LREM", .plan = plan_remove},
-    {.name = "LSET", .plan = plan_set},        {.name = "LTRIM", .plan = plan_trim},
-    {.name = "RPOP", .plan = plan_pop},        {.name = "RPOPLPUSH", .plan = plan_move},
-    {.name = "RPUSH", .plan = plan_push},      {.name = "RPUSHX", .plan = plan_push},
+    {.name = "BLMOVE", .plan = plan_move},    {.name = "BLMOVEM", .plan = plan_move},
+    {.name = "BLMPOP", .plan = plan_mpop},    {.name = "BLPOP", .plan = plan_pop},
+    {.name = "BRPOP", .plan = plan_pop},      {.name = "BRPOPLPUSH", .plan = plan_move},
+    {.name = "LINSERT", .plan = plan_insert}, {.name = "LMOVE", .plan = plan_move},
+    {.name = "LMOVEM", .plan = plan_move},    {.name = "LMPOP", .plan = plan_mpop},
+    {.name = "LPOP", .plan = plan_pop},       {.name = "LPUSH", .plan = plan_push},
+    {.name = "LPUSHX", .plan = plan_push},    {.name = "LREM", .plan = plan_remove},
+    {.name = "LSET", .plan = plan_set},       {.name = "LTRIM", .plan = plan_trim},
+    {.name = "RPOP", .plan = plan_pop},       {.name = "RPOPLPUSH", .plan = plan_move},
+    {.name = "RPUSH", .plan = plan_push},     {.name = "RPUSHX", .plan = plan_push},
 };
 
 /* `number` is the length that the list will have. */

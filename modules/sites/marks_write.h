@@ -17,3 +17,6 @@ bool gf_site_marks_stamp(struct gf_site_hint *hint, const struct gf_site_write *
 void gf_site_list_prepare(struct gf_site_key *key, struct gf_site_write *write);
 bool gf_site_list_follow(struct gf_site_hint *hint, const struct gf_site_write *write,
                          struct gf_buf *ids);
+
+/* gf_site_list_moved - how many elements LMOVE or one of its kin takes, if it takes any. */
+uint64_t gf_site_list_moved(const struct gf_site_write *write, const struct gf_object *source);

@@ -9,6 +9,7 @@
 #include "modules/sites/effect.h"
 #include "modules/sites/hint.h"
 #include "modules/sites/marks.h"
+#include "modules/sites/marks_write.h"
 #include "modules/sketches/sizes.h"
 #include "protocol/rdb/format.h"
 
@@ -123,18 +124,40 @@ static bool write_moves_element(const struct gf_site_write *write)
     return gf_site_write_is_in(write, "list") && write->row->key_last == 2;
 }
 
+static size_t element_size(const struct gf_element *element)
+{
+    return element->is_number ? sizeof(element->number) : element->prefix.size + element->rest.size;
+}
+
+/* Counts no further than the limit. */
+static size_t end_size(const struct gf_deque *deque, uint64_t count, bool is_front)
+{
+    struct gf_deque_cursor cursor = gf_deque_seek(deque, is_front ? 0 : deque->count - count);
+    struct gf_element element;
+    size_t size = 0;
+
+    while (count-- > 0 && size <= GF_SITE_WHOLE_SIZE_MAX && gf_deque_read(&cursor, &element))
+        size += element_size(&element) + 1;
+    return size;
+}
+
 static size_t moved_size(const struct gf_site_write *write)
 {
     struct gf_object *source = write->source;
     struct gf_list_value list;
     struct gf_element element;
+    bool is_front = gf_bytes_is(gf_site_word(write, 3), "LEFT");
+    uint64_t count;
 
     if (!write_moves_element(write) || !source || gf_object_type(source) != GF_TYPE_LIST ||
         gf_object_is_stub(source))
         return 0;
     gf_list_open((struct gf_place){0}, source, &list);
-    gf_list_peek(&list, gf_bytes_is(gf_site_word(write, 3), "LEFT"), &element);
-    return element.is_number ? sizeof(element.number) : element.prefix.size + element.rest.size;
+    count = gf_site_list_moved(write, source);
+    if (count > 1)
+        return list.deque ? end_size(list.deque, count, is_front) : list.run.weight;
+    gf_list_peek(&list, is_front, &element);
+    return element_size(&element);
 }
 
 /* A command that edits a whole value is taken to add its words, or this key's share of them. */
@@ -458,6 +481,7 @@ static const struct rule rules[] = {
      .races = json_set_has_condition,
      .also_races = json_set_has_xx},
     {.name = "LMOVE", .race = POP},
+    {.name = "LMOVEM", .race = POP},
     {.name = "LMPOP", .race = POP},
     {.name = "LPOP", .race = POP},
     {.name = "MSETEX",
@@ -478,7 +502,9 @@ static const struct rule rules[] = {
     {.name = "TOPK.RESERVE", .check = check_sketch},
     {.name = "WATCH", .race = CONDITION},
     {.name = "ZADD", .race = CONDITION, .also_races = scored_has_condition},
+    {.name = "ZMOVE", .race = POP},
     {.name = "ZMOVEDUE", .refusal = DUE},
+    {.name = "ZMOVEMEMBER", .race = POP},
     {.name = "ZMPOP", .race = POP},
     {.name = "ZPOPDUE", .refusal = DUE},
     {.name = "ZPOPMAX", .race = POP},

@@ -58,13 +58,13 @@ static void scores_note(struct gf_site_key *key, struct gf_buf *cells)
     *cells = noted;
 }
 
-/* SMOVE counts as an SADD to its target. */
+/* SMOVE and ZMOVE count as an SADD or ZADD to their target. */
 static bool member_arrives(struct gf_site_key *key, const struct gf_site_write *write)
 {
     char text[GF_SITE_TEXT_MAX];
     struct gf_bytes value;
 
-    return gf_site_kind_of(write->source) == GF_SITE_SET && !gf_object_is_stub(write->source) &&
+    return write->source && write->cells.size > 0 && !gf_object_is_stub(write->source) &&
            !gf_bytes_equal(write->words[1], key->name) &&
            gf_site_get(key, write->source, first_id(write), text, &value);
 }

@@ -152,3 +152,30 @@ void gf_streams_reply_id(struct gf_reply *reply, struct gf_id id);
 void gf_streams_reply_entry(struct gf_reply *reply, struct gf_stream_entry *entry);
 /* gf_streams_reply_fields - only the fields and values. */
 void gf_streams_reply_fields(struct gf_reply *reply, struct gf_stream_entry *entry);
+
+/* gf_streams_entry_size - bytes that gf_streams_reply_entry answers. NULL: an entry that is gone.
+ * gf_streams_line_size - bytes of an integer in an answer, or of an aggregate's header. */
+size_t gf_streams_entry_size(struct gf_id id, const struct gf_stream_entry *entry);
+size_t gf_streams_line_size(int64_t number);
+
+/* MAXCOUNT and MAXSIZE of XREAD and XREADGROUP: what is left of them. Both begin
+ * at UINT64_MAX. An entry is answered while neither is 0, so the last one may pass MAXSIZE. */
+struct gf_stream_caps {
+    uint64_t count;
+    uint64_t size; /* bytes of entries */
+};
+
+static inline bool gf_stream_caps_are_spent(const struct gf_stream_caps *caps)
+{
+    return caps->count == 0 || caps->size == 0;
+}
+
+static inline void gf_stream_caps_spend(struct gf_stream_caps *caps, uint64_t count, uint64_t size)
+{
+    caps->count -= count < caps->count ? count : caps->count;
+    if (caps->size != UINT64_MAX)
+        caps->size -= size < caps->size ? size : caps->size;
+}
+
+/* gf_streams_read_has_caps - these words of XREAD or XREADGROUP have one of the two options. */
+bool gf_streams_read_has_caps(const struct gf_bytes *words, uint32_t count);

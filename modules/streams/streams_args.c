@@ -264,6 +264,37 @@ void gf_streams_reply_fields(struct gf_reply *reply, struct gf_stream_entry *ent
     }
 }
 
+size_t gf_streams_line_size(int64_t number)
+{
+    char text[GF_I64_TEXT_MAX];
+
+    return 1 + gf_i64_format(text, number) + 2;
+}
+
+static size_t bulk_size(size_t size)
+{
+    return gf_streams_line_size((int64_t)size) + size + 2;
+}
+
+size_t gf_streams_entry_size(struct gf_id id, const struct gf_stream_entry *entry)
+{
+    char text[GF_I64_TEXT_MAX];
+    size_t id_size = gf_u64_format(text, id.ms);
+    struct gf_stream_entry rest = entry ? *entry : (struct gf_stream_entry){0};
+    size_t size =
+        gf_streams_line_size(2) + gf_streams_line_size(entry ? 2 * (int64_t)rest.count : -1);
+    struct gf_stream_value pair[2];
+
+    size += bulk_size(id_size + 1 + gf_u64_format(text, id.seq));
+    for (uint32_t left = rest.count; left > 0; left--) {
+        gf_stream_entry_pair(&rest, pair);
+        for (size_t i = 0; i < GF_COUNT(pair); i++)
+            size += bulk_size(pair[i].bytes.data ? pair[i].bytes.size
+                                                 : gf_i64_format(text, pair[i].number));
+    }
+    return size;
+}
+
 /* What several commands need. */
 
 struct gf_stream *gf_streams_add(struct gf_exec *x, const struct gf_place *place)

@@ -34,6 +34,7 @@ struct reading {
     uint64_t now_ms;
     uint64_t timeout_ms;
     uint64_t count; /* entries of each stream; 0 = all */
+    struct gf_stream_caps *caps;
     struct gf_bytes group;
     struct gf_bytes consumer;
     uint32_t first; /* word of the first key; 0: STREAMS was not there */
@@ -41,25 +42,43 @@ struct reading {
     struct source *sources; /* owned */
 };
 
+static bool is_cap(struct gf_bytes word)
+{
+    return gf_bytes_is(word, "MAXCOUNT") || gf_bytes_is(word, "MAXSIZE");
+}
+
+/* How many words the option has that begins with this one; 0: it is none, or STREAMS. */
+static uint32_t option_length(struct gf_bytes word)
+{
+    if (gf_bytes_is(word, "BLOCK") || gf_bytes_is(word, "COUNT") || gf_bytes_is(word, "CLAIM") ||
+        is_cap(word))
+        return 2;
+    return gf_bytes_is(word, "GROUP") ? 3 : gf_bytes_is(word, "NOACK");
+}
+
+bool gf_streams_read_has_caps(const struct gf_bytes *words, uint32_t count)
+{
+    uint32_t at = 1;
+
+    while (at < count && !is_cap(words[at]) && option_length(words[at]) > 0)
+        at += option_length(words[at]);
+    return at < count && is_cap(words[at]);
+}
+
 /* keys_find - the keys of both commands, for their rows. */
 static uint32_t keys_find(const struct gf_bytes *words, uint32_t count, uint32_t *ret_indexes,
                           uint32_t max)
 {
-    uint32_t first = 0;
+    uint32_t first = 1;
     uint32_t keys;
 
-    for (uint32_t i = 1; i < count && first == 0; i++) {
-        if (gf_bytes_is(words[i], "STREAMS"))
-            first = i + 1;
-        else if (gf_bytes_is(words[i], "BLOCK") || gf_bytes_is(words[i], "COUNT") ||
-                 gf_bytes_is(words[i], "CLAIM"))
-            i++;
-        else if (gf_bytes_is(words[i], "GROUP"))
-            i += 2;
-        else if (!gf_bytes_is(words[i], "NOACK"))
+    for (uint32_t length; first < count && !gf_bytes_is(words[first], "STREAMS"); first += length) {
+        length = option_length(words[first]);
+        if (length == 0)
             return 0;
     }
-    if (first == 0 || first >= count || (count - first) % 2 != 0)
+    first++;
+    if (first >= count || (count - first) % 2 != 0)
         return 0;
     keys = (count - first) / 2;
     for (uint32_t i = 0; i < keys && i < max; i++)
@@ -131,6 +150,30 @@ static bool read_group_option(struct gf_args *args, struct reading *r)
     return true;
 }
 
+/* read_cap - false if the next word is neither MAXCOUNT nor MAXSIZE. */
+static bool read_cap(struct gf_args *args, struct gf_stream_caps *caps)
+{
+    bool is_count = gf_args_skip_if(args, "MAXCOUNT");
+
+    if (!is_count && !gf_args_skip_if(args, "MAXSIZE"))
+        return false;
+    *(is_count ? &caps->count : &caps->size) =
+        (uint64_t)gf_args_next_range(args, 1, INT64_MAX, GF_MSG_MUST_BE_POSITIVE);
+    return true;
+}
+
+/* count_fit - no stream gives more than MAXCOUNT. False when the error is answered. */
+static bool count_fit(struct gf_exec *x, struct reading *r)
+{
+    if (r->count > r->caps->count) {
+        gf_reply_error_text(x->reply, "ERR MAXCOUNT must be greater than or equal to COUNT");
+        return false;
+    }
+    if (r->count == 0 && r->caps->count != UINT64_MAX)
+        r->count = r->caps->count;
+    return true;
+}
+
 /* read_options - up to the keys; false when the error is answered. */
 static bool read_options(struct gf_exec *x, struct reading *r)
 {
@@ -148,14 +191,14 @@ static bool read_options(struct gf_exec *x, struct reading *r)
         else if (more && gf_args_skip_if(args, "STREAMS")) {
             if (!read_streams(x, r))
                 return false;
-        } else if (!read_group_option(args, r))
+        } else if (!read_group_option(args, r) && !(more && read_cap(args, r->caps)))
             gf_args_fail(args, GF_MSG_SYNTAX);
     }
     if (r->first == 0)
         gf_args_fail(args, GF_MSG_SYNTAX);
     if (r->grouped && !r->group_given)
         gf_args_fail(args, GF_MSG_STREAM_GROUP_MISSING);
-    return gf_args_ok(args, x->reply);
+    return gf_args_ok(args, x->reply) && count_fit(x, r);
 }
 
 /* Where to read. */
@@ -266,6 +309,19 @@ static bool source_serves(const struct reading *r, const struct source *source)
 
 /* Answering. */
 
+static bool may_give(const struct reading *r, uint64_t given)
+{
+    return (r->count == 0 || given < r->count) && !gf_stream_caps_are_spent(r->caps);
+}
+
+/* The size comes from the entry and not from the reply, which a replay does not write. */
+static void caps_spend(const struct reading *r, struct gf_id id,
+                       const struct gf_stream_entry *entry, size_t more_size)
+{
+    gf_stream_caps_spend(
+        r->caps, 1, r->caps->size == UINT64_MAX ? 0 : gf_streams_entry_size(id, entry) + more_size);
+}
+
 /* deliver - the entry was read by the group for the first time, or again after XGROUP SETID. */
 static void deliver(struct gf_exec *x, const struct reading *r, const struct source *source,
                     struct gf_stream_consumer *consumer, struct gf_id id)
@@ -291,10 +347,19 @@ static void deliver_again(const struct gf_exec *x, struct gf_stream_group *group
     gf_stream_pending_put(group, pending);
 }
 
-/* With CLAIM, each entry says how long it was idle, and how often it was delivered before. */
-static void reply_with_past(struct gf_reply *reply, struct gf_stream_entry *entry, uint64_t idle_ms,
-                            uint64_t deliveries)
+static void reply_entry(struct gf_reply *reply, const struct reading *r,
+                        struct gf_stream_entry *entry)
 {
+    caps_spend(r, entry->id, entry, 0);
+    gf_streams_reply_entry(reply, entry);
+}
+
+/* With CLAIM, each entry says how long it was idle, and how often it was delivered before. */
+static void reply_with_past(struct gf_reply *reply, const struct reading *r,
+                            struct gf_stream_entry *entry, uint64_t idle_ms, uint64_t deliveries)
+{
+    caps_spend(r, entry->id, entry,
+               gf_streams_line_size((int64_t)idle_ms) + gf_streams_line_size((int64_t)deliveries));
     gf_reply_array(reply, 4);
     gf_streams_reply_id(reply, entry->id);
     gf_streams_reply_fields(reply, entry);
@@ -302,7 +367,7 @@ static void reply_with_past(struct gf_reply *reply, struct gf_stream_entry *entr
     gf_reply_int(reply, (int64_t)deliveries);
 }
 
-static void claim(struct gf_exec *x, const struct source *source,
+static void claim(struct gf_exec *x, const struct reading *r, const struct source *source,
                   struct gf_stream_consumer *consumer, struct gf_id id)
 {
     const struct gf_stream_pending *pending = gf_stream_pending_find(source->group, id);
@@ -310,7 +375,7 @@ static void claim(struct gf_exec *x, const struct source *source,
     bool found = gf_stream_find(source->stream, id, &entry);
 
     GF_ASSERT(found);
-    reply_with_past(x->reply, &entry, x->now_ms - gf_stream_pending_time(source->group, pending),
+    reply_with_past(x->reply, r, &entry, x->now_ms - gf_stream_pending_time(source->group, pending),
                     pending->deliveries);
     deliver_again(x, source->group, consumer, *pending);
     consumer->active_ms = (int64_t)x->now_ms;
@@ -329,6 +394,7 @@ static uint64_t reply_claimed(struct gf_exec *x, const struct reading *r,
     struct gf_stream_idle_query query = {.until_ms = r->now_ms - r->idle_min_ms,
                                          .count_max = r->count > 0 ? r->count : UINT64_MAX,
                                          .pace = &x->pace};
+    uint64_t given = 0;
 
     gf_stream_idle_complete(source->group, &x->pace);
     query.count_max = gf_stream_idle_find(source->stream, source->group, &query);
@@ -336,10 +402,10 @@ static uint64_t reply_claimed(struct gf_exec *x, const struct reading *r,
         return 0;
     query.ids = gf_alloc(GF_MEMORY_OTHER, query.count_max * sizeof(*query.ids));
     (void)gf_stream_idle_find(source->stream, source->group, &query);
-    for (uint64_t i = 0; i < query.count_max; i++)
-        claim(x, source, consumer, query.ids[i]);
+    for (; given < query.count_max && may_give(r, given); given++)
+        claim(x, r, source, consumer, query.ids[given]);
     gf_free(GF_MEMORY_OTHER, query.ids);
-    return query.count_max;
+    return given;
 }
 
 static void reply_new(struct gf_exec *x, const struct reading *r, const struct source *source,
@@ -353,13 +419,13 @@ static void reply_new(struct gf_exec *x, const struct reading *r, const struct s
     bool has_next = gf_id_next(&from);
 
     gf_stream_walk_start(&walk, source->stream, from, GF_ID_MAX);
-    while (has_next && (r->count == 0 || given < r->count) && gf_stream_walk_next(&walk, &entry)) {
+    while (has_next && may_give(r, given) && gf_stream_walk_next(&walk, &entry)) {
         struct gf_id id = entry.id;
 
         if (r->claims)
-            reply_with_past(x->reply, &entry, 0, 0);
+            reply_with_past(x->reply, r, &entry, 0, 0);
         else
-            gf_streams_reply_entry(x->reply, &entry);
+            reply_entry(x->reply, r, &entry);
         if (source->group)
             deliver(x, r, source, consumer, id);
         given++;
@@ -380,8 +446,7 @@ static void reply_history(struct gf_exec *x, const struct reading *r, const stru
 
     (void)gf_id_next(&from);
     cursor = gf_id_tree_seek(&consumer->pending, from);
-    while ((r->count == 0 || given < r->count) &&
-           (id = gf_id_cursor_at(&consumer->pending, cursor)) != NULL) {
+    while (may_give(r, given) && (id = gf_id_cursor_at(&consumer->pending, cursor)) != NULL) {
         struct gf_stream_entry entry;
 
         if (gf_stream_find(source->stream, *id, &entry)) {
@@ -389,8 +454,9 @@ static void reply_history(struct gf_exec *x, const struct reading *r, const stru
 
             GF_ASSERT(pending != NULL);
             deliver_again(x, source->group, consumer, *pending);
-            gf_streams_reply_entry(x->reply, &entry);
+            reply_entry(x->reply, r, &entry);
         } else {
+            caps_spend(r, *id, NULL, 0);
             gf_reply_array(x->reply, 2);
             gf_streams_reply_id(x->reply, *id);
             gf_reply_null_array(x->reply);
@@ -402,8 +468,9 @@ static void reply_history(struct gf_exec *x, const struct reading *r, const stru
     gf_reply_close(x->reply, array, given);
 }
 
-/* did_read - what reading it did to one of the streams. */
-static void did_read(struct gf_exec *x, const struct reading *r, const struct source *source)
+/* did_read - what reading it did to one of the streams, which has given so many entries. */
+static void did_read(struct gf_exec *x, const struct reading *r, const struct source *source,
+                     uint64_t given)
 {
     struct gf_bytes id = x->args->words[r->first + r->sources_count + (source - r->sources)];
     char texts[2][GF_I64_TEXT_MAX];
@@ -411,7 +478,8 @@ static void did_read(struct gf_exec *x, const struct reading *r, const struct so
     uint32_t count = 4;
 
     words[count++] = GF_BYTES("COUNT");
-    words[count++] = gf_bytes_of_u64(texts[0], r->count);
+    words[count++] =
+        gf_bytes_of_u64(texts[0], gf_stream_caps_are_spent(r->caps) ? given : r->count);
     if (r->claims) {
         words[count++] = GF_BYTES("CLAIM");
         words[count++] = gf_bytes_of_u64(texts[1], r->idle_min_ms);
@@ -429,6 +497,7 @@ static void reply_source(struct gf_exec *x, const struct reading *r, struct sour
 {
     struct gf_stream_consumer *consumer =
         source->group ? gf_stream_consumer_find(source->group, r->consumer) : NULL;
+    uint64_t count_left = r->caps->count;
 
     if (x->reply->resp == 2)
         gf_reply_array(x->reply, 2);
@@ -439,7 +508,7 @@ static void reply_source(struct gf_exec *x, const struct reading *r, struct sour
         reply_new(x, r, source, consumer);
     if (source->group) {
         if (x->events->did)
-            did_read(x, r, source);
+            did_read(x, r, source, count_left - r->caps->count);
         gf_streams_changed(x, &source->place, NULL);
     }
 }
@@ -605,7 +674,7 @@ static void reply_sources(struct gf_exec *x, const struct reading *r)
     if (reading_is_long(x, r) || !make_consumers(x, r))
         return;
     open = x->reply->resp == 2 ? gf_reply_array_open(x->reply) : gf_reply_map_open(x->reply);
-    for (uint32_t i = 0; i < r->sources_count; i++) {
+    for (uint32_t i = 0; i < r->sources_count && !gf_stream_caps_are_spent(r->caps); i++) {
         /* A key that is there twice may have nothing left the second time. */
         if (!source_serves(r, &r->sources[i]))
             continue;
@@ -617,6 +686,9 @@ static void reply_sources(struct gf_exec *x, const struct reading *r)
 
 static void read_run(struct gf_exec *x, struct reading r)
 {
+    struct gf_stream_caps caps = {.count = UINT64_MAX, .size = UINT64_MAX};
+
+    r.caps = &caps;
     if (!read_options(x, &r))
         return;
     if (read_sources(x, &r))
@@ -646,6 +718,11 @@ static const struct gf_key_spec xreadgroup_keys[] = {
      .last = -1, .step = 1, .limit = 2},
 };
 
+#define CAPS                                                                                      \
+    {.name = "maxcount", .type = GF_ARG_INTEGER, .token = "MAXCOUNT", .since = "8.10.0",          \
+     .flags = GF_ARG_OPTIONAL},                                                                   \
+    {.name = "maxsize", .type = GF_ARG_INTEGER, .token = "MAXSIZE", .since = "8.10.0",            \
+     .flags = GF_ARG_OPTIONAL}
 #define BLOCK_OPTION                                                                              \
     {.name = "milliseconds", .type = GF_ARG_INTEGER, .token = "BLOCK", .flags = GF_ARG_OPTIONAL}
 #define STREAMS_OPTION                                                                            \
@@ -661,7 +738,7 @@ static const struct gf_command commands[] = {
         .key_specs = xread_keys, .key_specs_count = GF_COUNT(xread_keys),
         .since = "5.0.0", .group = "stream", .complexity = "O(N) in the entries of the answer",
         .summary = "The entries of several streams behind an id each; may wait for them.",
-        GF_ARGS(GF_STREAMS_COUNT, BLOCK_OPTION, STREAMS_OPTION),
+        GF_ARGS(GF_STREAMS_COUNT, CAPS, BLOCK_OPTION, STREAMS_OPTION),
     },
     {
         .name = "XREADGROUP", .run = xreadgroup, .arity = -7,
@@ -673,7 +750,7 @@ static const struct gf_command commands[] = {
         GF_ARGS({.name = "group_consumer", .type = GF_ARG_BLOCK, .token = "GROUP",
                  GF_ARGS({.name = "group", .type = GF_ARG_STRING},
                          {.name = "consumer", .type = GF_ARG_STRING})},
-                GF_STREAMS_COUNT, BLOCK_OPTION,
+                GF_STREAMS_COUNT, CAPS, BLOCK_OPTION,
                 {.name = "min-idle-time", .type = GF_ARG_INTEGER, .token = "CLAIM",
                  .flags = GF_ARG_OPTIONAL},
                 {.name = "noack", .type = GF_ARG_TOKEN, .token = "NOACK",

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/assert.h"
+#include "modules/subcall.h"
 
 /* What ZADD's words in front of the scores say. */
 struct zadd_options {
@@ -103,6 +104,7 @@ static void zadd_pairs(struct gf_exec *x, struct gf_zset *zset, uint32_t flags, 
         result.last = gf_zset_add(zset, gf_args_next(x->args), flags, &result.score);
         result.added += result.last == GF_ZSET_ADDED;
         result.changed += result.last == GF_ZSET_CHANGED;
+        gf_subcall_pause(x, 2);
     }
     *ret_result = result;
 }
@@ -171,8 +173,10 @@ static void zrem(struct gf_exec *x)
 
     if (!gf_zset_open(x, &place, &zset))
         return;
-    while (gf_args_left(x->args) > 0 && zset.count > 0)
+    while (gf_args_left(x->args) > 0 && zset.count > 0) {
+        gf_subcall_pause(x, 2);
         removed += gf_zset_remove(&zset, gf_args_next(x->args));
+    }
     if (removed > 0)
         gf_zset_removed(x, &zset, "zrem");
     gf_reply_int(x->reply, removed);

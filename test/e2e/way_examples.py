@@ -89,6 +89,9 @@ xreadgroup GROUP g1 bob STREAMS @stream @stream > >; xackdel @stream g1 IDS 1 1-
 spop @single; xadd @stream 2-1 f v; xclaim @stream g1 bob 0 1-1; xidmprecord @stream p i 1-1
 zpopdue 2 @missing @sortedset; bzpopdue 0 2 @missing @sortedset COUNT 2
 zmovedue @sortedset @list LEFT COUNT 2; bzmovedue @sortedset @list RIGHT 0
+lmovem @list @list LEFT LEFT COUNT 3 OBO; blmovem @list @missing RIGHT LEFT 0 EXACTLY 2 BULK
+zmove @sortedset @missing BYSCORE 1 2; bzmove @sortedset @sortedset MAX 0; zmovemember @sortedset @missing NX MEMBERS 2 a z
+sunioncard 2 @set @single; sdiffcard 2 @set @single
 sort @list BY @string* GET @string* STORE @missing; sort_ro @list BY @string* GET @string*
 mget @string @missing @list @string; exists @string @missing @list; touch @string @missing @list
 """

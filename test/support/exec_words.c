@@ -105,7 +105,8 @@ static void value_add(struct exec_words *words)
 
 static void integer_add(struct exec_words *words, const struct gf_arg *arg)
 {
-    if (strcmp(arg->name, "numkeys") == 0 || strcmp(arg->name, "numfields") == 0) {
+    if (strcmp(arg->name, "numkeys") == 0 || strcmp(arg->name, "numfields") == 0 ||
+        strcmp(arg->name, "nummembers") == 0) {
         words->keys_told = 1 + (uint32_t)draw(words, 3);
         number_add(words, words->keys_told, words->keys_told);
     } else if (draw(words, 16) == 0) {

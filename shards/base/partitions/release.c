@@ -7,6 +7,7 @@
 #include "modules/keyspace/payload.h"
 #include "modules/registry.h"
 #include "modules/row.h"
+#include "modules/streams/streams.h"
 #include "shards/worker.h"
 
 static bool has_word(const struct gf_bytes *words, uint32_t count, const char *word)
@@ -67,6 +68,12 @@ static const struct gf_novelty novelties[] = {
     {.name = "bzpopdue", .version = 4},
     {.name = "zmovedue", .version = 4},
     {.name = "bzmovedue", .version = 4},
+    {.name = "lmovem", .version = 4},
+    {.name = "blmovem", .version = 4},
+    {.name = "zmove", .version = 4},
+    {.name = "bzmove", .version = 4},
+    {.name = "zmovemember", .version = 4},
+    {.name = "xreadgroup", .version = 4, .applies = gf_streams_read_has_caps},
     {0},
 };
 

@@ -4,6 +4,7 @@
  * are checked before the first is read.
  */
 #include "core/alloc.h"
+#include "modules/streams/streams.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/routing/copies.h"
 #include "shards/cluster/routing/sequence.h"
@@ -18,10 +19,12 @@ struct read {
     const struct gf_call *call;
     uint32_t first;         /* index of the first key; the options stand before it */
     uint32_t count;         /* of streams */
-    struct gf_bytes *words; /* the options, and room for one key and one id; owned */
+    struct gf_bytes *words; /* the options, and room for 6 more words; owned */
     struct gf_bytes group;  /* of XREADGROUP */
     bool has_group;
     bool claims;
+    int64_t count_each; /* COUNT */
+    struct gf_stream_caps caps;
 };
 
 static struct gf_bytes key_of(const struct read *read, uint32_t i)
@@ -34,11 +37,20 @@ static struct gf_bytes id_of(const struct read *read, uint32_t i)
     return read->call->words[read->first + read->count + i];
 }
 
+/* What is left of the caps follows the client's options, and overrides them. */
 static struct gf_bytes stream_read(const struct read *read, uint32_t i)
 {
-    read->words[read->first] = key_of(read, i);
-    read->words[read->first + 1] = id_of(read, i);
-    return gf_coordinator_call(read->c, key_of(read, i), read->call, read->words, read->first + 2);
+    uint64_t count = read->count_each > 0 ? (uint64_t)read->count_each : INT64_MAX;
+    const struct gf_bytes tail[] = {
+        GF_BYTES("COUNT"),   GF_WORD_OF(count < read->caps.count ? count : read->caps.count),
+        GF_BYTES("MAXSIZE"), GF_WORD_OF(read->caps.size & INT64_MAX),
+        GF_BYTES("STREAMS"), key_of(read, i),
+        id_of(read, i)};
+    uint32_t used = i > 0 && gf_streams_read_has_caps(read->words, read->first - 1) ? 7 : 3;
+
+    memcpy(read->words + read->first - 1, tail + 7 - used, used * sizeof(*tail));
+    return gf_coordinator_call(read->c, key_of(read, i), read->call, read->words,
+                               read->first - 1 + used);
 }
 
 /* The options are valid, or the request has no keys. Returns the value of BLOCK, or -1. */
@@ -57,7 +69,11 @@ static int64_t options_read(struct read *read)
             read->claims = true;
             i++;
         } else if (gf_bytes_is(words[i], "COUNT")) {
-            i++;
+            (void)gf_bytes_parse_i64(words[++i], &read->count_each);
+        } else if (gf_bytes_is(words[i], "MAXCOUNT")) {
+            (void)gf_bytes_parse_u64(words[++i], &read->caps.count);
+        } else if (gf_bytes_is(words[i], "MAXSIZE")) {
+            (void)gf_bytes_parse_u64(words[++i], &read->caps.size);
         }
     }
     return timeout_ms;
@@ -122,7 +138,7 @@ static void wait_begin(const struct read *read, uint64_t timeout_ms)
     read->c->wait->retry_ms = read->claims ? CLAIM_RETRY_MS : 0;
 }
 
-static void streams_read(const struct read *read, int64_t timeout_ms)
+static void streams_read(struct read *read, int64_t timeout_ms)
 {
     const struct gf_call *call = read->call;
     struct gf_chain found = {0};
@@ -130,8 +146,15 @@ static void streams_read(const struct read *read, int64_t timeout_ms)
     uint64_t found_count = 0;
 
     for (uint32_t i = 0; i < read->count && !gf_resp_is(reply, '-'); i++) {
+        if (found_count > 0 && gf_stream_caps_are_spent(&read->caps))
+            break;
         reply = stream_read(read, i);
         if (gf_resp_is(reply, '*') || gf_resp_is(reply, '%')) {
+            struct gf_bytes entries =
+                gf_resp_body(gf_resp_is(reply, '*') ? gf_resp_body(reply) : reply);
+
+            (void)gf_resp_next(&entries); /* the key */
+            gf_stream_caps_spend(&read->caps, gf_resp_count(entries), gf_resp_body(entries).size);
             found_count += !gf_resp_is_null(reply);
             gf_chain_append(&found, gf_resp_body(reply));
         }
@@ -155,8 +178,9 @@ void gf_stream_read(struct gf_coordinator *c, const struct gf_call *call,
         .call = call,
         .first = keys->indexes[0],
         .count = keys->count,
-        .words = gf_alloc(GF_MEMORY_OTHER, (keys->indexes[0] + 2) * sizeof(struct gf_bytes)),
+        .words = gf_alloc(GF_MEMORY_OTHER, (keys->indexes[0] + 6) * sizeof(struct gf_bytes)),
         .group = GF_BYTES(""),
+        .caps = {.count = UINT64_MAX, .size = UINT64_MAX},
         .has_group = (call->command->flags & GF_WRITE) != 0,
     };
     int64_t timeout_ms = options_read(&read);

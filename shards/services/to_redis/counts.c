@@ -7,9 +7,10 @@
 
 static uint64_t moves_count(struct gf_worker *worker)
 {
-    static const char *const names[] = {"RENAME",     "RENAMENX", "MOVE",     "SWAPDB",
-                                        "SMOVE",      "LMOVE",    "BLMOVE",   "RPOPLPUSH",
-                                        "BRPOPLPUSH", "ZMOVEDUE", "BZMOVEDUE"};
+    static const char *const names[] = {"RENAME",     "RENAMENX", "MOVE",      "SWAPDB",
+                                        "SMOVE",      "LMOVE",    "BLMOVE",    "RPOPLPUSH",
+                                        "BRPOPLPUSH", "ZMOVEDUE", "BZMOVEDUE", "LMOVEM",
+                                        "BLMOVEM",    "ZMOVE",    "BZMOVE",    "ZMOVEMEMBER"};
     const struct gf_registry *registry = worker->plugins->registry;
     uint64_t sum = 0;
 

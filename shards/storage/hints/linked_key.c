@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "modules/keyspace/stub.h"
+#include "modules/subcall.h"
 #include "shards/base/partitions/keys.h"
 #include "shards/base/partitions/release.h"
 #include "shards/server.h"
@@ -94,6 +95,8 @@ static struct gf_object *source_of(const struct gf_exec *x)
     const struct gf_keyspace *keyspace = x->space->find(x->space, x->db, key);
     uint64_t hash = gf_keyspace_hash(gf_keyspace_context_of(keyspace)->hash_seed, key);
 
+    if (x->command->more_flags & GF_COMPOSED) /* only the value tells what such a move takes */
+        return gf_keyspace_peek(keyspace, hash, key, x->now_ms);
     return gf_keyspace_peek_key(keyspace, hash, key, x->now_ms);
 }
 

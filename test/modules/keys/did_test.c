@@ -13,7 +13,7 @@
 #define COMMANDS 60000
 #define COMMANDS_PER_LOOK 10
 #define DEEDS_MAX 256
-#define WORDS_MAX 16
+#define WORDS_MAX 256
 #define SAID_MIN 5 /* times, of each command that is to say it */
 
 struct deed {
@@ -102,6 +102,10 @@ static const char *const lines[] = {
     "ZADD z%u 1 m%u 2 n%u",
     "ZMOVEDUE z%u l%u LEFT COUNT 1%u",
     "BZMOVEDUE z%u l%u RIGHT 0",
+    "ZMOVEMEMBER z%u z%u MEMBERS 2 m1 m%u",
+    "LMOVEM l%u l%u LEFT LEFT COUNT 1%u OBO",
+    "XREADGROUP GROUP g c CLAIM 0 MAXSIZE 99 STREAMS x%u x%u > >",
+    "XREADGROUP GROUP g c MAXCOUNT 3 STREAMS x%u x%u 0 >",
     "HSETEX h%u EX 100 FIELDS 1 f%u 1.5",
     "HINCRBYFLOAT h%u f%u 0.%u",
     "XADD x%u * field %u",
@@ -123,7 +127,8 @@ static struct {
     {.name = "LMOVE"},    {.name = "BLMOVE"},     {.name = "RPOPLPUSH"},    {.name = "BRPOPLPUSH"},
     {.name = "SMOVE"},    {.name = "ZMPOP"},      {.name = "BZMPOP"},       {.name = "BZPOPMIN"},
     {.name = "BZPOPMAX"}, {.name = "XREADGROUP"}, {.name = "HINCRBYFLOAT"}, {.name = "ZPOPDUE"},
-    {.name = "BZPOPDUE"}, {.name = "ZMOVEDUE"},   {.name = "BZMOVEDUE"},
+    {.name = "BZPOPDUE"}, {.name = "ZMOVEDUE"},   {.name = "BZMOVEDUE"},    {.name = "LMOVEM"},
+    {.name = "BLMOVEM"},  {.name = "ZMOVE"},      {.name = "BZMOVE"},       {.name = "ZMOVEMEMBER"},
 };
 
 static void count(struct gf_bytes name)

@@ -87,6 +87,18 @@ Test(sets, several_sets)
                {"SCARD a", ":4"}, {"SINTERSTORE a a none", ":0"}, {"EXISTS a", ":0"});
 }
 
+Test(sets, unions_and_differences_are_counted)
+{
+    EXEC_STEPS({"SADD a a b c", ":3"}, {"SADD b c d e", ":3"}, {"SUNIONCARD 3 a none b", ":5"},
+               {"SUNIONCARD 2 a b LIMIT 3 APPROX", ":3"}, {"SUNIONCARD 2 a b APPROX LIMIT 0", ":5"},
+               {"SUNIONCARD 6 a a a a a b", ":5"}, {"SUNIONCARD 6 a a a a a b LIMIT 4", ":4"},
+               {"SDIFFCARD 2 a b", ":2"}, {"SDIFFCARD 2 a b LIMIT 1", ":1"},
+               {"SDIFFCARD 2 none a", ":0"}, {"SDIFFCARD 1 a APPROX", SYNTAX},
+               {"SUNIONCARD 0 a", "-ERR numkeys should be greater than 0"},
+               {"SUNIONCARD 1 a LIMIT -1", "-ERR LIMIT can't be negative"}, {"SET s v", "+OK"},
+               {"SDIFFCARD 2 none s", WRONGTYPE});
+}
+
 Test(sets, sintercard_counts_up_to_its_limit)
 {
     EXEC_STEPS({"SADD a 1 2 3", ":3"}, {"SADD b 1 2 3 4", ":4"}, {"SINTERCARD 2 a b", ":3"},

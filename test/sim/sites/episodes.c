@@ -153,9 +153,22 @@ static bool queue_is_whole(struct sites_run *run)
 static void write_lists(struct sites_run *run, uint8_t site)
 {
     static const char *const lines[] = {
-        "RPUSH k ?",  "LPUSH k ? ?",          "LPOP k 3",    "RPOP k",     "LINSERT k BEFORE ? ?",
-        "LREM k 0 ?", "LMOVE k l LEFT RIGHT", "LSET k 0 ?",  "RENAME l k", "LTRIM k 1 2",
-        "LPOP k 9",   "LMOVE k k RIGHT LEFT", "RPUSH l ? ?", "EXPIRE k #",
+        "RPUSH k ?",
+        "LPUSH k ? ?",
+        "LPOP k 3",
+        "RPOP k",
+        "LINSERT k BEFORE ? ?",
+        "LREM k 0 ?",
+        "LMOVE k l LEFT RIGHT",
+        "LSET k 0 ?",
+        "RENAME l k",
+        "LTRIM k 1 2",
+        "LPOP k 9",
+        "LMOVE k k RIGHT LEFT",
+        "RPUSH l ? ?",
+        "EXPIRE k #",
+        "LMOVEM k l RIGHT LEFT COUNT 3 BULK",
+        "LMOVEM k k LEFT LEFT EXACTLY 2 OBO",
     };
 
     (void)play(run, site, PICK(run, lines));
