@@ -432,6 +432,7 @@ gf_library(modules
   registry_rename.c
   row.c
   subcall.c
+  subkeys.c
 
   keyspace/access.c
   keyspace/disposal.c

@@ -6,7 +6,9 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "modules/keyspace/freed.h"
 #include "modules/registry.h"
+#include "modules/subkeys.h"
 #include "shards/admin/commands/acl_edits.h"
 #include "shards/admin/commands/client_command.h"
 #include "shards/admin/commands/config_apply.h"
@@ -288,6 +290,9 @@ static void fields_gone(const struct gf_keyspace_context *context,
         gf_departure_note_fields(worker, key, ended);
     worker->counters.fields_expired += count;
     gf_events_gone(&worker->events, db, key, GF_EVENT_HASH, "hexpired");
+    gf_subkeys_emit(&worker->events.events, NULL,
+                    (struct gf_subkey_event){GF_EVENT_FIELDS, "hexpired", db, key},
+                    gf_keyspace_purged_names(keyspace));
     if (ended)
         gf_events_gone(&worker->events, db, key, GF_EVENT_GENERIC, "del");
 }

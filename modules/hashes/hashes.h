@@ -16,6 +16,7 @@
 #include "modules/keyspace/stub.h"
 #include "modules/module.h"
 #include "modules/shapes/dict.h"
+#include "modules/subkeys.h"
 
 /* Bits of a hash's encoding. The other two are GF_HASH_OBSERVED and GF_ENCODING_GOES. */
 enum gf_hash_encoding {
@@ -60,8 +61,18 @@ bool gf_hash_set_expire(struct gf_hash *hash, struct gf_bytes field, uint64_t ex
 bool gf_hash_remove(struct gf_hash *hash, struct gf_bytes field);
 
 /* gf_hash_changed - tells of a change, after it. A hash without live fields is no more: its key
- * goes, which is told as well. */
-void gf_hash_changed(struct gf_hash *hash, const char *event);
+ * goes, which is told as well.
+ *
+ * fields     a list of subkeys.h, which is used up; or NULL
+ */
+void gf_hash_changed(struct gf_hash *hash, const char *event, struct gf_buf *fields);
+
+/* gf_hash_note - adds a field to such a list, if somebody listens. */
+static inline void gf_hash_note(const struct gf_hash *hash, struct gf_buf *fields,
+                                struct gf_bytes field)
+{
+    gf_subkeys_note(hash->x, GF_EVENT_FIELDS, fields, field);
+}
 
 enum gf_hash_walk_form {
     GF_HASH_WALK_PLAIN,   /* small, and nothing else */

@@ -124,7 +124,8 @@ static bool options_read(struct gf_exec *x, const struct syntax *syntax, struct 
 
 /* Nothing to do but to answer, or every field that is named gets another expiry. Where that may
  * fail, it is done before anything is answered. */
-static bool fields_retime(struct gf_hash *hash, const struct options *options, bool *ret_changed)
+static bool fields_retime(struct gf_hash *hash, const struct options *options, struct gf_buf *names,
+                          bool *ret_changed)
 {
     struct gf_args args = options->fields;
 
@@ -138,20 +139,21 @@ static bool fields_retime(struct gf_hash *hash, const struct options *options, b
         if ((options->given & OPTION_PERSIST) != 0 && entry.expire_ms == 0)
             continue;
         if (!gf_hash_set_expire(hash, field, options->when_ms)) {
-            gf_hash_changed(hash, "hexpire");
+            gf_hash_changed(hash, "hexpire", names);
             gf_reply_error(hash->x->reply, GF_MSG_OOM);
             return false;
         }
+        gf_hash_note(hash, names, field);
         *ret_changed = true;
     }
     return true;
 }
 
-/* The values of all fields that are named; each is removed, too, when `remove`. Returns whether any
- * was. */
-static bool fields_answer(struct gf_hash *hash, struct gf_args *fields, bool remove)
+/* The values of all fields that are named; each is removed, too, when `remove`. */
+static void fields_answer(struct gf_hash *hash, struct gf_args *fields, bool remove)
 {
     struct gf_exec *x = hash->x;
+    struct gf_buf names = {0};
     bool removed = false;
 
     gf_reply_array(x->reply, gf_args_left(fields));
@@ -164,15 +166,19 @@ static bool fields_answer(struct gf_hash *hash, struct gf_args *fields, bool rem
             continue;
         }
         gf_packed_reply(x->reply, &entry.value);
-        if (remove)
-            removed |= gf_hash_remove(hash, field);
+        if (!remove)
+            continue;
+        removed |= gf_hash_remove(hash, field);
+        gf_hash_note(hash, &names, field);
     }
-    return removed;
+    if (removed)
+        gf_hash_changed(hash, "hdel", &names);
 }
 
 static void hgetex(struct gf_exec *x)
 {
     struct options options = {0};
+    struct gf_buf names = {0};
     struct gf_hash hash;
     bool changed = false;
 
@@ -182,12 +188,12 @@ static void hgetex(struct gf_exec *x)
 
     if (hash.object)
         gf_hash_purge(&hash);
-    if (options.given != 0 && !over && !fields_retime(&hash, &options, &changed))
+    if (options.given != 0 && !over && !fields_retime(&hash, &options, &names, &changed))
         return;
-    if (fields_answer(&hash, &options.fields, over))
-        gf_hash_changed(&hash, "hdel");
-    else if (changed)
-        gf_hash_changed(&hash, (options.given & OPTION_PERSIST) != 0 ? "hpersist" : "hexpire");
+    fields_answer(&hash, &options.fields, over);
+    if (changed)
+        gf_hash_changed(&hash, (options.given & OPTION_PERSIST) != 0 ? "hpersist" : "hexpire",
+                        &names);
 }
 
 static void hgetdel(struct gf_exec *x)
@@ -198,8 +204,7 @@ static void hgetdel(struct gf_exec *x)
         return;
     if (hash.object)
         gf_hash_purge(&hash);
-    if (fields_answer(&hash, x->args, true))
-        gf_hash_changed(&hash, "hdel");
+    fields_answer(&hash, x->args, true);
 }
 
 /* HSETEX. */
@@ -242,10 +247,32 @@ static bool setex_pair(struct gf_hash *hash, struct options *options, bool *remo
     return gf_hash_put(hash, field, &draft) != GF_DICT_NO_MEMORY;
 }
 
+/* The list of all fields that are named. */
+static struct gf_buf *setex_names(const struct gf_hash *hash, struct gf_args fields,
+                                  struct gf_buf *names)
+{
+    for (; gf_args_left(&fields) > 0; fields.index += 2)
+        gf_hash_note(hash, names, fields.words[fields.index]);
+    return names;
+}
+
+static void setex_changed(struct gf_hash *hash, struct gf_args fields, const char *second_event)
+{
+    struct gf_exec *x = hash->x;
+    struct gf_buf names = {0};
+
+    gf_hash_changed(hash, "hset", setex_names(hash, fields, &names));
+    if (!second_event)
+        return;
+    gf_exec_event(x, x->db, hash->key, GF_EVENT_HASH, second_event);
+    gf_subkeys_tell(x, GF_EVENT_FIELDS, second_event, hash->key, setex_names(hash, fields, &names));
+}
+
 static void hsetex(struct gf_exec *x)
 {
     struct gf_bytes key = gf_args_next(x->args);
     struct options options = {0};
+    struct gf_args fields;
     struct gf_hash hash;
     bool removed = false;
     bool good = true;
@@ -256,11 +283,13 @@ static void hsetex(struct gf_exec *x)
         gf_reply_int(x->reply, 0);
         return;
     }
+    fields = options.fields;
     while (good && gf_args_left(&options.fields) > 0)
         good = setex_pair(&hash, &options, &removed);
-    gf_hash_changed(&hash, "hset");
-    if ((options.given & OPTIONS_WHEN) != 0)
-        gf_exec_event(x, x->db, key, GF_EVENT_HASH, removed ? "hdel" : "hexpire");
+    setex_changed(&hash, fields,
+                  removed                        ? "hdel"
+                  : options.given & OPTIONS_WHEN ? "hexpire"
+                                                 : NULL);
     if (good)
         gf_reply_int(x->reply, 1);
     else

@@ -177,17 +177,6 @@ static bool field_expire(struct gf_hash *hash, struct gf_bytes field, enum condi
     return true;
 }
 
-/* The change as a whole, after it. */
-static void expire_changed(struct gf_hash *hash, bool set, bool removed)
-{
-    if (set)
-        gf_hash_changed(hash, "hexpire");
-    if (removed && set)
-        gf_exec_event(hash->x, hash->x->db, hash->key, GF_EVENT_HASH, "hdel");
-    else if (removed)
-        gf_hash_changed(hash, "hdel");
-}
-
 #define OUTCOMES_INLINE 64u /* fields of a command that need no memory */
 
 /* Every field that is named gets the time. The answer comes last, because there may be no memory;
@@ -200,18 +189,21 @@ static void fields_expire(struct gf_hash *hash, struct gf_args *fields, enum con
     int8_t few[OUTCOMES_INLINE];
     int8_t *outcomes = count <= OUTCOMES_INLINE ? few : gf_alloc_try(GF_MEMORY_OTHER, count);
     bool good = outcomes != NULL;
-    bool set = false;
-    bool removed = false;
+    struct gf_buf names = {0};
+    bool changed = false;
 
     for (uint32_t i = 0; good && i < count; i++) {
+        struct gf_bytes field = gf_args_next(fields);
         enum outcome outcome;
 
-        good = field_expire(hash, gf_args_next(fields), condition, when_ms, &outcome);
+        good = field_expire(hash, field, condition, when_ms, &outcome);
         outcomes[i] = (int8_t)outcome;
-        set |= outcome == OUTCOME_DONE;
-        removed |= outcome == OUTCOME_REMOVED;
+        changed |= outcome >= OUTCOME_DONE;
+        if (outcome >= OUTCOME_DONE)
+            gf_hash_note(hash, &names, field);
     }
-    expire_changed(hash, set, removed);
+    if (changed)
+        gf_hash_changed(hash, when_ms <= x->now_ms ? "hdel" : "hexpire", &names);
     if (good) {
         gf_reply_array(x->reply, count);
         for (uint32_t i = 0; i < count; i++)
@@ -321,6 +313,7 @@ static enum outcome field_persist(struct gf_hash *hash, struct gf_bytes field)
 
 static void hpersist(struct gf_exec *x)
 {
+    struct gf_buf names = {0};
     struct gf_hash hash;
     bool changed = false;
 
@@ -333,13 +326,16 @@ static void hpersist(struct gf_exec *x)
     gf_hash_purge(&hash);
     gf_reply_array(x->reply, gf_args_left(x->args));
     while (gf_args_left(x->args) > 0) {
-        enum outcome outcome = field_persist(&hash, gf_args_next(x->args));
+        struct gf_bytes field = gf_args_next(x->args);
+        enum outcome outcome = field_persist(&hash, field);
 
         changed |= outcome == OUTCOME_DONE;
+        if (outcome == OUTCOME_DONE)
+            gf_hash_note(&hash, &names, field);
         gf_reply_int(x->reply, outcome);
     }
     if (changed)
-        gf_hash_changed(&hash, "hpersist");
+        gf_hash_changed(&hash, "hpersist", &names);
 }
 
 /* clang-format off */

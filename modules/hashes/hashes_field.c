@@ -4,13 +4,22 @@
 
 /* Storing. */
 
-/* Sets pairs of words from the next one on; false when an error was answered. What was set before
- * memory ran out stays set.
+static void field_changed(struct gf_hash *hash, const char *event, struct gf_bytes field)
+{
+    struct gf_buf fields = {0};
+
+    gf_hash_note(hash, &fields, field);
+    gf_hash_changed(hash, event, &fields);
+}
+
+/* Sets pairs of words from the next one on, and tells of it; false when an error was answered. What
+ * was set before memory ran out stays set.
  *
  * ret_added  how many fields are new
  */
 static bool pairs_put(struct gf_exec *x, struct gf_hash *hash, uint64_t *ret_added)
 {
+    struct gf_buf fields = {0};
     uint64_t added = 0;
 
     while (gf_args_left(x->args) > 0) {
@@ -19,12 +28,14 @@ static bool pairs_put(struct gf_exec *x, struct gf_hash *hash, uint64_t *ret_add
         enum gf_dict_put_result result = gf_hash_put(hash, field, &draft);
 
         if (result == GF_DICT_NO_MEMORY) {
-            gf_hash_changed(hash, "hset");
+            gf_hash_changed(hash, "hset", &fields);
             gf_reply_error(x->reply, GF_MSG_OOM);
             return false;
         }
         added += result == GF_DICT_ADDED;
+        gf_hash_note(hash, &fields, field);
     }
+    gf_hash_changed(hash, "hset", &fields);
     *ret_added = added;
     return true;
 }
@@ -39,10 +50,7 @@ static bool hash_set(struct gf_exec *x, const char *name, uint64_t *ret_added)
         gf_reply_error_explain(x->reply, GF_MSG_WRONG_ARITY, name, "");
         return false;
     }
-    if (!gf_hash_find_to_change(x, key, &hash) || !pairs_put(x, &hash, ret_added))
-        return false;
-    gf_hash_changed(&hash, "hset");
-    return true;
+    return gf_hash_find_to_change(x, key, &hash) && pairs_put(x, &hash, ret_added);
 }
 
 static void hset(struct gf_exec *x)
@@ -76,11 +84,11 @@ static void hsetnx(struct gf_exec *x)
         return;
     }
     if (gf_hash_put(&hash, field, &draft) == GF_DICT_NO_MEMORY) {
-        gf_hash_changed(&hash, NULL);
+        gf_hash_changed(&hash, NULL, NULL);
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;
     }
-    gf_hash_changed(&hash, "hset");
+    field_changed(&hash, "hset", field);
     gf_reply_int(x->reply, 1);
 }
 
@@ -149,15 +157,22 @@ static void hstrlen(struct gf_exec *x)
 
 static void hdel(struct gf_exec *x)
 {
+    struct gf_buf fields = {0};
     uint64_t removed = 0;
     struct gf_hash hash;
 
     if (!gf_hash_find_to_change(x, gf_args_next(x->args), &hash))
         return;
-    while (gf_args_left(x->args) > 0)
-        removed += gf_hash_remove(&hash, gf_args_next(x->args));
+    while (gf_args_left(x->args) > 0) {
+        struct gf_bytes field = gf_args_next(x->args);
+
+        if (!gf_hash_remove(&hash, field))
+            continue;
+        gf_hash_note(&hash, &fields, field);
+        removed++;
+    }
     if (removed > 0)
-        gf_hash_changed(&hash, "hdel");
+        gf_hash_changed(&hash, "hdel", &fields);
     gf_reply_int(x->reply, (int64_t)removed);
 }
 
@@ -170,10 +185,10 @@ static bool value_change(struct gf_hash *hash, struct gf_bytes field,
     if (gf_hash_put(hash, field, draft) != GF_DICT_NO_MEMORY) {
         GF_EXEC_DID(hash->x, GF_BYTES("HSETEX"), hash->key, GF_BYTES("KEEPTTL"), GF_BYTES("FIELDS"),
                     GF_BYTES("1"), field, draft->value);
-        gf_hash_changed(hash, event);
+        field_changed(hash, event, field);
         return true;
     }
-    gf_hash_changed(hash, NULL);
+    gf_hash_changed(hash, NULL, NULL);
     gf_reply_error(hash->x->reply, GF_MSG_OOM);
     return false;
 }

@@ -76,21 +76,26 @@ bool gf_hash_find(struct gf_exec *x, struct gf_bytes key, struct gf_hash *ret_ha
     return false;
 }
 
-void gf_hash_purge_fields(struct gf_purge *purge)
+static void fields_purge(struct gf_purge *purge, struct gf_buf *names)
 {
     GF_ASSERT(gf_object_goes(purge->object));
     if ((purge->object->flags & GF_OBJECT_POINTER) != 0) {
         struct gf_dict *dict = gf_hash_dict(purge->object);
 
-        purge->count = gf_dict_purge(dict, purge->now_ms, purge->steps);
+        purge->count = gf_dict_purge(dict, purge->now_ms, purge->steps, names);
         purge->more = dict->first_expire_ms <= purge->now_ms;
     } else {
         struct gf_hash_packed packed = {
             .block = gf_block_of(purge->keyspace, purge->hash, purge->object), .expiring = true};
 
-        purge->count = gf_hash_packed_purge(&packed, purge->now_ms);
+        purge->count = gf_hash_packed_purge(&packed, purge->now_ms, names);
         purge->object = packed.block.object;
     }
+}
+
+void gf_hash_purge_fields(struct gf_purge *purge)
+{
+    fields_purge(purge, gf_keyspace_purged_names(purge->keyspace));
 }
 
 void gf_hash_backdate_fields(struct gf_purge *purge, uint64_t to_ms)
@@ -121,11 +126,12 @@ void gf_hash_purge(struct gf_hash *hash)
                              .object = hash->object,
                              .now_ms = x->now_ms,
                              .steps = PURGE_BUCKETS_MAX};
+    struct gf_buf names = {0};
 
     if (GF_LIKELY(!gf_object_goes(hash->object)))
         return;
 
-    gf_hash_purge_fields(&purge);
+    fields_purge(&purge, x->events->wanted & GF_EVENT_FIELDS ? &names : NULL);
     hash->object = purge.object;
     if (purge.count == 0)
         return;
@@ -134,6 +140,7 @@ void gf_hash_purge(struct gf_hash *hash)
     if (x->lookups)
         x->lookups->fields_expired += purge.count;
     gf_exec_event(x, x->db, hash->key, GF_EVENT_HASH, "hexpired");
+    gf_subkeys_tell(x, GF_EVENT_FIELDS, "hexpired", hash->key, &names);
 }
 
 bool gf_hash_find_to_change(struct gf_exec *x, struct gf_bytes key, struct gf_hash *ret_hash)
@@ -462,16 +469,18 @@ static bool change_ends_hash(const struct gf_hash *hash)
     return gf_object_goes(hash->object) && gf_hash_gone(hash->object, hash->x->now_ms);
 }
 
-void gf_hash_changed(struct gf_hash *hash, const char *event)
+void gf_hash_changed(struct gf_hash *hash, const char *event, struct gf_buf *fields)
 {
     struct gf_exec *x = hash->x;
+    bool ends = hash->object && change_ends_hash(hash);
 
-    if (!hash->object || !change_ends_hash(hash)) {
-        gf_exec_changed(x, x->db, hash->key, GF_EVENT_HASH, event);
-        return;
+    if (ends) {
+        gf_keyspace_remove(x->keyspace, x->key_hash, hash->object);
+        hash->object = NULL;
     }
-    gf_keyspace_remove(x->keyspace, x->key_hash, hash->object);
-    hash->object = NULL;
     gf_exec_changed(x, x->db, hash->key, GF_EVENT_HASH, event);
-    gf_exec_event(x, x->db, hash->key, GF_EVENT_GENERIC, "del");
+    if (fields)
+        gf_subkeys_tell(x, GF_EVENT_FIELDS, event, hash->key, fields);
+    if (ends)
+        gf_exec_event(x, x->db, hash->key, GF_EVENT_GENERIC, "del");
 }

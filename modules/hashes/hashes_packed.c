@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/hashes/hashes_columns.h"
+#include "modules/subkeys.h"
 
 #define COLUMNS_COUNT_MIN 16u /* fields from which on columns are looked for */
 
@@ -284,7 +285,7 @@ void gf_hash_packed_remove(struct gf_hash_packed *packed, size_t offset)
     gf_packed_remove(&packed->block, offset, packed->expiring ? 3 : 2);
 }
 
-uint32_t gf_hash_packed_purge(struct gf_hash_packed *packed, uint64_t now_ms)
+uint32_t gf_hash_packed_purge(struct gf_hash_packed *packed, uint64_t now_ms, struct gf_buf *names)
 {
     size_t offset = head_size(packed->expiring);
     uint64_t first_ms = UINT64_MAX;
@@ -297,6 +298,10 @@ uint32_t gf_hash_packed_purge(struct gf_hash_packed *packed, uint64_t now_ms)
         size_t next = gf_hash_packed_read(packed, offset, &entry);
 
         if (entry.expire_ms != 0 && entry.expire_ms <= now_ms) {
+            char text[GF_PACKED_TEXT_MAX];
+
+            if (names)
+                gf_subkeys_add(names, gf_packed_text(&entry.key, text));
             gf_hash_packed_remove(packed, offset);
             purged++;
             continue;

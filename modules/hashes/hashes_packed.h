@@ -113,4 +113,4 @@ bool gf_hash_packed_make_expiring(struct gf_hash_packed *packed);
 void gf_hash_packed_remove(struct gf_hash_packed *packed, size_t offset);
 
 /* gf_hash_packed_purge - remove the fields with expire_ms <= now_ms. Returns how many. */
-uint32_t gf_hash_packed_purge(struct gf_hash_packed *packed, uint64_t now_ms);
+uint32_t gf_hash_packed_purge(struct gf_hash_packed *packed, uint64_t now_ms, struct gf_buf *names);

@@ -28,6 +28,8 @@ struct gf_keyspace {
     uint32_t purge_line;  /* where the next purge slice goes on */
     uint32_t clear_line;  /* and the next clear slice */
     bool heap_owned;
+    bool names_parts;                       /* freed.h */
+    struct gf_buf *purged_names;            /* ... during a purge; otherwise NULL */
     uint8_t spared;                         /* enum gf_spared */
     const struct gf_walk_clock *walk_clock; /* or NULL; borrowed */
     uint64_t uses_since_ms;                 /* uses.h; 0: none are noted */

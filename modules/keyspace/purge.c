@@ -17,6 +17,7 @@
 
 #define PURGE_SHARE 16u /* steps for one value in one slice */
 #define PURGE_STEPS 64u /* of a slice; the last value's share may go beyond */
+#define FEW_PARTS 64u   /* are purged one by one even if their whole value has ended */
 
 /* A slice in the making. */
 struct slice {
@@ -24,6 +25,7 @@ struct slice {
     uint64_t now_ms;
     uint32_t steps; /* taken so far */
     bool more;      /* some value had more than its share */
+    bool names_all; /* gf_keyspace_name_parts */
 };
 
 void gf_keyspace_note_freed(struct gf_keyspace *keyspace, uint64_t now_ms)
@@ -38,6 +40,16 @@ uint64_t gf_keyspace_take_freed_ms(struct gf_keyspace *keyspace)
 
     keyspace->freed_ms = 0;
     return freed_ms;
+}
+
+struct gf_buf *gf_keyspace_purged_names(const struct gf_keyspace *keyspace)
+{
+    return keyspace->purged_names;
+}
+
+void gf_keyspace_name_parts(struct gf_keyspace *keyspace, bool is_on)
+{
+    keyspace->names_parts = is_on;
 }
 
 static void purged_tell(const struct gf_purge *purge, bool gone)
@@ -65,8 +77,16 @@ static void gone_remove(struct slice *slice, struct gf_purge *purge)
     slice->steps++;
 }
 
-/* Returns whether the value may have more expired parts. */
-static bool value_purge(struct slice *slice, const struct gf_table_entry *entry)
+/* Only gf_type.purge tells the names of the parts. Types from outside the tree tell none. */
+static bool ends_part_by_part(const struct slice *slice, const struct gf_type *type,
+                              const struct gf_object *object)
+{
+    return slice->keyspace->purged_names && gf_object_is_structure(object) &&
+           !gf_type_is_plugin(type->id) &&
+           (slice->names_all || type->length(gf_object_pointer(object)) <= FEW_PARTS);
+}
+
+static bool parts_purge(struct slice *slice, const struct gf_table_entry *entry)
 {
     struct gf_keyspace *keyspace = slice->keyspace;
     const struct gf_type *type = keyspace->context->types[gf_object_type(entry->object)];
@@ -75,20 +95,40 @@ static bool value_purge(struct slice *slice, const struct gf_table_entry *entry)
                              .object = entry->object,
                              .now_ms = slice->now_ms,
                              .steps = PURGE_SHARE};
+    bool is_gone;
 
     if (!type->purge)
         return false;
-    if (gf_keyspace_value_is_gone(keyspace, entry->object, slice->now_ms)) {
+    is_gone = gf_keyspace_value_is_gone(keyspace, entry->object, slice->now_ms);
+    if (is_gone && !ends_part_by_part(slice, type, entry->object)) {
         gone_remove(slice, &purge);
         return false;
     }
     type->purge(&purge);
     if (purge.count == 0)
         return purge.more;
-    purged_tell(&purge, false);
+    is_gone = is_gone && type->length(gf_object_pointer(purge.object)) == 0;
+    purged_tell(&purge, is_gone);
+    if (is_gone)
+        gf_keyspace_remove(keyspace, purge.hash, purge.object);
     slice->steps += purge.more ? PURGE_SHARE : 1;
     slice->more = slice->more || purge.more;
     return purge.more;
+}
+
+/* Returns whether the value may have more expired parts. */
+static bool value_purge(struct slice *slice, const struct gf_table_entry *entry)
+{
+    struct gf_keyspace *keyspace = slice->keyspace;
+    struct gf_buf *outer = keyspace->purged_names;
+    struct gf_buf names = {0};
+    bool has_more;
+
+    keyspace->purged_names = keyspace->context->purged ? &names : NULL;
+    has_more = parts_purge(slice, entry);
+    keyspace->purged_names = outer;
+    gf_buf_deinit(&names);
+    return has_more;
 }
 
 void gf_keyspace_spare_parts(struct gf_keyspace *keyspace, enum gf_spared spared)
@@ -154,7 +194,8 @@ static uint32_t slice_advance(struct slice *slice)
 
 bool gf_keyspace_purge_slice(struct gf_keyspace *keyspace, uint32_t budget, uint64_t now_ms)
 {
-    struct slice slice = {.keyspace = keyspace, .now_ms = now_ms};
+    struct slice slice = {
+        .keyspace = keyspace, .now_ms = now_ms, .names_all = keyspace->names_parts};
     int64_t left = gf_table_lines(&keyspace->table);
 
     while (budget > 0 && left > 0 && slice.steps < PURGE_STEPS && keyspace->going_count > 0) {

@@ -34,6 +34,7 @@
 #include "core/bytes.h"
 #include "modules/shapes/packed.h"
 
+struct gf_buf;
 struct gf_saver;
 struct gf_loader;
 struct gf_pace;
@@ -166,8 +167,9 @@ uint64_t gf_dict_expired_count(const struct gf_dict *dict, uint64_t now_ms);
 bool gf_dict_is_over(struct gf_dict *dict, uint64_t now_ms);
 
 /* gf_dict_purge - remove entries with expire_ms <= now_ms, at most those of `budget` buckets.
- * Returns how many. */
-uint64_t gf_dict_purge(struct gf_dict *dict, uint64_t now_ms, uint32_t budget);
+ * Returns how many. names: NULL, or a list (modules/subkeys.h) that gets their keys. */
+uint64_t gf_dict_purge(struct gf_dict *dict, uint64_t now_ms, uint32_t budget,
+                       struct gf_buf *names);
 
 /* gf_dict_backdate - entries that expire after to_ms, and by until_ms, expire at to_ms. */
 void gf_dict_backdate(struct gf_dict *dict, uint64_t to_ms, uint64_t until_ms);

@@ -2,6 +2,7 @@
  * lower bound. So expired entries are found without reading the others. */
 #include "core/alloc.h"
 #include "modules/shapes/dict_parts.h"
+#include "modules/subkeys.h"
 
 bool gf_dict_expiries_reserve(struct gf_dict *dict, uint32_t index)
 {
@@ -125,7 +126,8 @@ bool gf_dict_is_over(struct gf_dict *dict, uint64_t now_ms)
 }
 
 /* One expired entry of a bucket; false when there is none any more. */
-static bool bucket_purge_one(struct gf_dict *dict, uint32_t index, uint64_t now_ms)
+static bool bucket_purge_one(struct gf_dict *dict, uint32_t index, uint64_t now_ms,
+                             struct gf_buf *names)
 {
     struct gf_dict_place place = {.index = index, .bucket = gf_dict_slot(dict, index)};
     const struct gf_dict_bucket *bucket = *place.bucket;
@@ -139,6 +141,10 @@ static bool bucket_purge_one(struct gf_dict *dict, uint32_t index, uint64_t now_
         const char *next = gf_dict_entry_read(dict, true, at, &entry);
 
         if (entry.expire_ms != 0 && entry.expire_ms <= now_ms) {
+            char text[GF_PACKED_TEXT_MAX];
+
+            if (names)
+                gf_subkeys_add(names, gf_packed_text(&entry.key, text));
             place.offset = (size_t)(at - bucket->entries);
             gf_dict_remove_at(dict, &place);
             return true;
@@ -176,14 +182,14 @@ static void dict_tighten(struct gf_dict *dict)
 /* Purge `*budget` buckets of the segment that begins with the bucket `start`. The table may shrink
  * meanwhile, even to nothing. */
 static uint64_t segment_purge(struct gf_dict *dict, uint32_t start, uint64_t now_ms,
-                              uint32_t *budget)
+                              uint32_t *budget, struct gf_buf *names)
 {
     uint32_t end = start + GF_DICT_SEGMENT;
     uint32_t index = bucket_next_expired(dict, start, now_ms);
     uint64_t purged = 0;
 
     for (; *budget > 0 && index < end && index < dict->buckets_count; (*budget)--) {
-        while (index < dict->buckets_count && bucket_purge_one(dict, index, now_ms))
+        while (index < dict->buckets_count && bucket_purge_one(dict, index, now_ms, names))
             purged++;
         index = bucket_next_expired(dict, index + 1, now_ms);
     }
@@ -192,7 +198,7 @@ static uint64_t segment_purge(struct gf_dict *dict, uint32_t start, uint64_t now
     return purged;
 }
 
-uint64_t gf_dict_purge(struct gf_dict *dict, uint64_t now_ms, uint32_t budget)
+uint64_t gf_dict_purge(struct gf_dict *dict, uint64_t now_ms, uint32_t budget, struct gf_buf *names)
 {
     uint64_t purged = 0;
 
@@ -200,7 +206,7 @@ uint64_t gf_dict_purge(struct gf_dict *dict, uint64_t now_ms, uint32_t budget)
         return 0;
     for (uint32_t start = 0; budget > 0 && start < dict->buckets_count; start += GF_DICT_SEGMENT)
         if (dict->segments[start / GF_DICT_SEGMENT]->first_expire_ms <= now_ms)
-            purged += segment_purge(dict, start, now_ms, &budget);
+            purged += segment_purge(dict, start, now_ms, &budget, names);
     if (budget > 0)
         dict_tighten(dict);
     return purged;

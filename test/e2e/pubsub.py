@@ -160,6 +160,48 @@ class Notifications(PubSubCase):
         self.assertEqual(self.events(subscriber, 3), [b"hexpire", b"hexpired", b"del"])
         client.call("CONFIG", "SET", "notify-keyspace-events", "")
 
+    def listen(self, letters):
+        client = self.open()
+        client.call("CONFIG", "SET", "notify-keyspace-events", letters)
+        self.addCleanup(client.call, "CONFIG", "SET", "notify-keyspace-events", "")
+        subscriber = self.subscriber("PSUBSCRIBE", "__*")
+        return client, lambda: b" ".join(it.value for it in subscriber.read().value[2:]).decode()
+
+    def test_the_channels_of_subkeys(self):
+        """As Redis 8.8 has them."""
+        client, hear = self.listen("KSTIVh")
+        client.pipeline([("SADD", "s", "a"), ("HSET", "h", "a", 1, "b,", 2), ("HSET", "h\n", "", 1)])
+        self.assertEqual([hear() for _ in range(10)], [
+            "__keyspace@0__:h hset", "__subkeyspace@0__:h hset|1:a,2:b,", "__subkeyevent@0__:hset 1:h|1:a,2:b,",
+            "__subkeyspaceitem@0__:h\na hset", "__subkeyspaceitem@0__:h\nb, hset", "__subkeyspaceevent@0__:hset|h 1:a,2:b,",
+            "__keyspace@0__:h\n hset", "__subkeyspace@0__:h\n hset|0:", "__subkeyevent@0__:hset 2:h\n|0:",
+            "__subkeyspaceevent@0__:hset|h\n 0:"])
+
+    def test_each_write_names_its_subkeys(self):
+        client, hear = self.listen("Shs")
+        for line, *messages in [
+                ("HMSET h a 1 b 1 c 1 d 1 7 1", "hset|1:a,1:b,1:c,1:d,1:7"), ("HDEL h b b z", "hdel|1:b"),
+                ("HEXPIRE h 999 FIELDS 3 a a z", "hexpire|1:a,1:a"), ("HPERSIST h FIELDS 3 a a c", "hpersist|1:a"),
+                ("HGETEX h EX 999 FIELDS 2 a z", "hexpire|1:a"), ("HGETEX h PERSIST FIELDS 2 a c", "hpersist|1:a"),
+                ("HGETEX h PXAT 1 FIELDS 2 c z", "hdel|1:c"), ("HGETDEL h FIELDS 2 d d", "hdel|1:d"),
+                ("HSETEX h EX 999 FIELDS 1 x 1", "hset|1:x", "hexpire|1:x"), ("HEXPIRE h 0 FIELDS 1 x", "hdel|1:x"),
+                ("HSETEX h PXAT 1 FIELDS 1 q 1", "hset|1:q", "hdel|1:q"), ("HSETNX h a 1",), ("HSETNX h y 1", "hset|1:y"),
+                ("HINCRBY h a 1", "hincrby|1:a"), ("HINCRBYFLOAT h a 1", "hincrbyfloat|1:a"),
+                ("HPEXPIRE h 1 FIELDS 1 7", "hexpire|1:7", "hexpired|1:7")]:
+            client.call(*line.split())
+            self.assertEqual([hear().split()[1] for _ in messages], messages, line)
+
+    def test_a_large_hash_that_ends_names_every_field(self):
+        client, hear = self.listen("Sh")
+        fields = {f"f{i}" for i in range(1000)}
+        client.call("HSETEX", "h", "PX", 1, "FIELDS", len(fields), *(word for it in fields for word in (it, 1)))
+        named = []
+        while len(named) < len(fields):
+            event, names = hear().split()[1].split("|")
+            named += [it.split(":")[1] for it in names.split(",") if event == "hexpired"]
+        self.assertEqual(sorted(named), sorted(fields))
+        self.assertTrue(eventually(lambda: client.call("DBSIZE") == number(0)))
+
 
 class Clients(PubSubCase):
     def test_redis_py(self):

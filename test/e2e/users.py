@@ -194,6 +194,15 @@ class Paths:
             self.assertEqual([plain(listener.read())[2:] for _ in range(2)],
                              [[b"__keyspace@0__:" + key, b"set"], [b"__keyevent@0__:set", key]])
 
+    def test_fields_of_other_keys_are_not_told(self):
+        listener = self.log_in("~app:* &* +@all")
+        self.assertEqual(self.admin.call("CONFIG", "SET", "notify-keyspace-events", "STIVh"), OK)
+        self.addCleanup(self.admin.call, "CONFIG", "SET", "notify-keyspace-events", "")
+        listener.call("PSUBSCRIBE", "__subkey*")
+        self.admin.pipeline([("HSET", "not|app:{1}", "app:secret", 1), ("HSET", "app:{1}", "open", 1)])
+        for _ in range(4):
+            self.assertIn(b"open", b"".join(plain(listener.read())[2:]))
+
     def test_names_in_other_databases_are_not_told(self):
         client = self.log_in("~* db=1 +@all", 3)
         self.assertEqual(client.call("CLIENT", "TRACKING", "ON", "BCAST"), OK)

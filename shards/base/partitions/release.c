@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "core/text.h"
 #include "modules/keys/payload_age.h"
 #include "modules/keyspace/payload.h"
 #include "modules/registry.h"
@@ -32,6 +33,15 @@ static bool has_gap(const struct gf_bytes *words, uint32_t count)
 static bool has_later_type(const struct gf_bytes *words, uint32_t count)
 {
     return count > 3 && gf_payload_has_later_type(words[3]);
+}
+
+static bool has_subkey_channels(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 2; i + 1 < count; i += 2) {
+        if (gf_bytes_is(words[i], "notify-keyspace-events"))
+            return gf_text_has_any(words[i + 1], GF_BYTES("STIV"));
+    }
+    return false;
 }
 
 /* A row can go once `oldest` has reached it. */
@@ -74,6 +84,7 @@ static const struct gf_novelty novelties[] = {
     {.name = "bzmove", .version = 4},
     {.name = "zmovemember", .version = 4},
     {.name = "xreadgroup", .version = 4, .applies = gf_streams_read_has_caps},
+    {.name = "config|set", .version = 4, .applies = has_subkey_channels},
     {0},
 };
 

@@ -27,7 +27,7 @@ static const char *classes_parse(struct gf_bytes letters, uint32_t *ret_classes)
     char text[GF_NOTIFY_TEXT_MAX] = "";
 
     if (letters.size > 0 && letters.size < sizeof(text) &&
-        !gf_text_has_any(letters, GF_BYTES("KEmn\0")))
+        !gf_text_has_any(letters, GF_BYTES("KEmnSTIV\0")))
         memcpy(text, letters.data, letters.size);
     if (!text[0] || !gf_notify_parse(text, ret_classes))
         return "ERR EVENTS takes some of the letters Ag$lshzxetda";

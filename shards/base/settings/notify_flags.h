@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define GF_NOTIFY_KEYSPACE (1u << 30) /* K; the other bits are enum gf_event_class */
+#define GF_NOTIFY_KEYSPACE (1u << 30) /* K; lower bits: gf_event_class and subkeys.h */
 #define GF_NOTIFY_KEYEVENT (1u << 31) /* E */
 #define GF_NOTIFY_TEXT_MAX 32
 

@@ -8,9 +8,9 @@
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/worker.h"
 
-static bool is_for_events(const struct gf_channel *channel)
+static bool may_begin_with(const struct gf_channel *channel, struct gf_bytes prefix)
 {
-    struct gf_bytes prefix = GF_BYTES("__key"), name = channel->name;
+    struct gf_bytes name = channel->name;
 
     for (size_t i = 0; i < prefix.size && i < name.size; i++) {
         if (name.data[i] != prefix.data[i])
@@ -24,7 +24,9 @@ static bool wants_events(const struct gf_conn *conn, enum gf_subscription_kind k
     const struct gf_list *list = &conn->subscriber->subscriptions[kind];
 
     for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
-        if (is_for_events(gf_container(link, struct gf_subscription, conn_link)->channel))
+        struct gf_channel *it = gf_container(link, struct gf_subscription, conn_link)->channel;
+
+        if (may_begin_with(it, GF_BYTES("__key")) || may_begin_with(it, GF_BYTES("__subkey")))
             return true;
     }
     return false;

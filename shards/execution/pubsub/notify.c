@@ -8,41 +8,48 @@
 #include "core/assert.h"
 #include "core/text.h"
 #include "modules/keyspace/heap.h"
+#include "modules/subkeys.h"
 #include "shards/execution/pubsub/pubsub.h"
 #include "shards/server.h"
 #include "shards/storage/hints/departure.h"
 #include "shards/storage/log/upkeep.h"
 #include "shards/worker.h"
 
-static void publish(struct gf_notify *notify, const char *kind, const struct gf_event *event,
-                    struct gf_bytes what, struct gf_bytes message)
+static void publish(void *context, struct gf_notification it)
 {
+    struct gf_notify *notify = context;
     const struct gf_router *router = &notify->worker->server->router;
     /* Not always this core: a command over several cores runs on one of them. */
-    uint16_t owner = router->owners[gf_router_partition(router, event->key)];
+    uint16_t owner = router->owners[gf_router_partition(router, it.key)];
     struct gf_bytes channel;
     char start[40];
 
-    snprintf(start, sizeof(start), "__%s@%u__:", kind, event->db);
+    snprintf(start, sizeof(start), "__%s@%u__:", it.kind, it.db);
     notify->channel.size = 0;
     gf_buf_add_text(&notify->channel, start);
-    gf_buf_add(&notify->channel, what);
+    gf_buf_add(&notify->channel, it.subject);
     channel = (struct gf_bytes){.data = notify->channel.data, .size = notify->channel.size};
     notify->worker->audience.events_count += notify->worker->audience.sends_events_away;
-    gf_publish_event(notify->worker, owner, channel, message);
+    gf_publish_event(notify->worker, owner, channel, it.message);
 }
 
 static void notify_take(struct gf_event_sink *sink, const struct gf_event *event)
 {
     struct gf_notify *notify = gf_container(sink, struct gf_notify, sink);
+    struct gf_bytes key = event->key, name = gf_bytes_of(event->name ?: "");
 
     if (!event->name || !(notify->worker->layout.splits_keys ||
                           gf_publish_is_wanted(notify->worker, GF_SUBSCRIPTION_CHANNEL)))
         return;
+    if (event->classes & GF_EVENT_SUBKEYS) {
+        gf_subkeys_publish((struct gf_subkey_event){event->classes, event->name, event->db, key},
+                           notify->flags, publish, notify);
+        return;
+    }
     if (notify->flags & GF_NOTIFY_KEYSPACE)
-        publish(notify, "keyspace", event, event->key, gf_bytes_of(event->name));
+        publish(notify, (struct gf_notification){"keyspace", event->db, key, key, name});
     if (notify->flags & GF_NOTIFY_KEYEVENT)
-        publish(notify, "keyevent", event, gf_bytes_of(event->name), event->key);
+        publish(notify, (struct gf_notification){"keyevent", event->db, key, name, key});
 }
 
 void gf_notify_init(struct gf_worker *worker)
@@ -86,12 +93,12 @@ static bool key_stays(const struct gf_keyspace *keyspace, const struct gf_object
 void gf_notify_apply(struct gf_worker *worker)
 {
     struct gf_notify *notify = worker->notify;
-    const uint32_t both = GF_NOTIFY_KEYSPACE | GF_NOTIFY_KEYEVENT;
+    const uint32_t channels = GF_NOTIFY_KEYSPACE | GF_NOTIFY_KEYEVENT | GF_SUBKEY_CHANNELS;
     bool good = gf_notify_parse(worker->settings.notify_keyspace_events, &notify->flags);
+    uint32_t classes = (notify->flags & ~channels) | gf_subkeys_wanted(notify->flags);
 
     GF_ASSERT(good); /* gf_settings_check has looked */
-    gf_events_want(&worker->events, &notify->sink,
-                   (notify->flags & both) != 0 ? notify->flags & ~both : 0);
+    gf_events_want(&worker->events, &notify->sink, notify->flags & channels ? classes : 0);
     worker->audience.sends_events_away = notify->sink.wanted != 0 && worker->layout.splits_keys;
     worker->events.moments.are_used = notify->sink.wanted != 0 && !worker->layout.splits_keys;
     if (worker->events.moments.are_used)
@@ -103,12 +110,12 @@ void gf_notify_apply(struct gf_worker *worker)
 bool gf_notify_is_hidden(const struct gf_user *user, struct gf_bytes channel,
                          struct gf_bytes message)
 {
-    bool names_key = gf_text_take(&channel, "__keyspace@");
-    struct gf_bytes db;
+    struct gf_bytes kind, db, key;
 
-    if (!names_key && !gf_text_take(&channel, "__keyevent@"))
+    if (!gf_text_take(&channel, "__"))
         return false;
+    kind = gf_text_cut(&channel, '@');
     db = gf_text_cut(&channel, '_');
-    return gf_text_take(&channel, "_:") &&
-           !gf_rights_allow_news(user, db, names_key ? channel : message);
+    return gf_text_take(&channel, "_:") && gf_notification_key(kind, channel, message, &key) &&
+           !gf_rights_allow_news(user, db, key);
 }

@@ -8,6 +8,7 @@
 #include "modules/keyspace/freed.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
+#include "modules/subkeys.h"
 #include "shards/base/stats/bounds.h"
 #include "shards/storage/memory/background.h"
 #include "shards/storage/memory/eviction.h"
@@ -94,6 +95,7 @@ static bool fields_search(struct search *search, struct gf_keyspace *keyspace, u
         return false;
     earlier_ms = gf_keyspace_take_freed_ms(keyspace);
     search->purge_buckets += gf_lesser(gf_table_lines(gf_keyspace_table(keyspace)), SLICE_BUCKETS);
+    gf_keyspace_name_parts(keyspace, search->worker->events.events.wanted & GF_EVENT_SUBKEYS);
     search->has_large |= gf_keyspace_purge_slice(keyspace, SLICE_BUCKETS, until_ms);
     freed_ms = gf_keyspace_take_freed_ms(keyspace);
     gf_keyspace_note_freed(keyspace, freed_ms > earlier_ms ? freed_ms : earlier_ms);

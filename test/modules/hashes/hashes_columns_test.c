@@ -193,7 +193,7 @@ Test(hashes_columns, an_expiry_ends_it)
     gf_hash_packed_read(&packed, offset, &entry);
     cr_expect(gf_packed_view_equals(&entry.value, gf_bytes_of("name-581")));
     cr_expect(eq(u64, entry.expire_ms, 1000));
-    cr_expect(eq(u32, gf_hash_packed_purge(&packed, 1000), 1));
+    cr_expect(eq(u32, gf_hash_packed_purge(&packed, 1000, NULL), 1));
     cr_expect(eq(u32, gf_hash_packed_count(&packed), 19));
 }
 

@@ -378,7 +378,7 @@ Test(dict, expired_entries_are_counted_and_purged)
         }
         cr_assert(eq(u64, gf_dict_expired_count(&dict, now_ms), expired));
         while (expired > 0) {
-            uint64_t purged = gf_dict_purge(&dict, now_ms, 3);
+            uint64_t purged = gf_dict_purge(&dict, now_ms, 3, NULL);
 
             cr_assert(purged > 0);
             expired -= purged;
@@ -386,7 +386,7 @@ Test(dict, expired_entries_are_counted_and_purged)
         expect_all(&dict);
     }
     cr_assert(eq(u64, dict.expiring_count, 0));
-    cr_assert(eq(u64, gf_dict_purge(&dict, 100, 3), 0)); /* nothing is left to look at */
+    cr_assert(eq(u64, gf_dict_purge(&dict, 100, 3, NULL), 0)); /* nothing is left to look at */
     cr_assert(dict.first_expire_ms == UINT64_MAX);
 }
 
@@ -411,10 +411,10 @@ Test(dict, is_over_when_the_last_entry_is)
             cr_assert(eq(u32, dict.living, living));
             cr_assert(gf_dict_find(&dict, text_of(last, text), &entry));
         }
-        (void)gf_dict_purge(&dict, now_ms, 16);
+        (void)gf_dict_purge(&dict, now_ms, 16, NULL);
     }
     cr_assert(gf_dict_is_over(&dict, 1000 + KEYS));
-    while (gf_dict_purge(&dict, 1000 + KEYS, 1000) > 0)
+    while (gf_dict_purge(&dict, 1000 + KEYS, 1000, NULL) > 0)
         ;
     cr_assert(eq(u64, gf_dict_count(&dict), 0));
 }
@@ -477,7 +477,8 @@ Test(dict, copies_and_loaded_ones_go_on_the_same)
         gf_dict_remove(&dict, text_of(key, text));
         gf_dict_remove(&loaded, text_of(key, text));
     }
-    cr_assert(eq(u64, gf_dict_purge(&dict, 2000, 1000), gf_dict_purge(&loaded, 2000, 1000)));
+    cr_assert(
+        eq(u64, gf_dict_purge(&dict, 2000, 1000, NULL), gf_dict_purge(&loaded, 2000, 1000, NULL)));
     expect_same(&dict, &loaded);
     gf_dict_deinit(&loaded);
     gf_dict_deinit(&copy);

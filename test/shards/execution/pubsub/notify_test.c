@@ -12,16 +12,9 @@ TestSuite(notify, .init = pair_start, .fini = pair_end, .timeout = 60);
 Test(notify, letters_are_shown_as_redis_does)
 {
     static const char *const cases[][2] = {
-        {"", ""},
-        {"KEA", "AKE"},
-        {"g$lshzxetdnKEm", "AKEm"},
-        {"nA", "A"},
-        {"xKm", "xKm"},
-        {"K", "K"},
-        {"ne$", "$en"},
-        {"Ad", "A"},
-        {"AnmKE", "AKEm"},
-        {"KEg$lszxe", "g$lszxeKE"},
+        {"", ""},       {"KEA", "AKE"},    {"g$lshzxetdnKEm", "AKEm"}, {"nA", "A"},
+        {"xKm", "xKm"}, {"K", "K"},        {"VITSmEA", "AEmSTIV"},     {"ne$", "$en"},
+        {"Ad", "A"},    {"AnmKE", "AKEm"}, {"KEg$lszxe", "g$lszxeKE"},
     };
     char text[GF_NOTIFY_TEXT_MAX];
     uint32_t flags;
