@@ -142,6 +142,18 @@ def _text(value):
     return value.decode("latin-1") if isinstance(value, bytes) else value
 
 
+def _as_released(words):
+    """Up to 0.3.0, XINFO had the fields about IDMP and XNACK only where those were in use."""
+    if b"idmp-duration" in words:
+        at = words.index(b"idmp-duration")
+        if words[at + 1:at + 12:2] == [100, 100, 0, 0, 0, 0]:
+            del words[at:at + 12]
+    for group in words[-1]:
+        if b"nacked-count" in group and group[(at := group.index(b"nacked-count")) + 1] == 0:
+            del group[at:at + 2]
+    return words
+
+
 def _value(client, key, kind):
     if kind == "set":
         return sorted(_call(client, "SMEMBERS", key))
@@ -157,9 +169,10 @@ def _value(client, key, kind):
         return _call(client, "FT.SUGGET", key, "f", "WITHSCORES")
     if kind == "revtree":   # without its revision, which a restore raises
         return _call(client, "REV.GET", key, "", "PREFIX")[1]
+    if kind == "stream":
+        return _as_released(_call(client, "XINFO", "STREAM", key, "FULL", "COUNT", 0))
     return _call(client, *{"string": ("GET", key), "list": ("LRANGE", key, 0, -1),
-                           "zset": ("ZRANGE", key, 0, -1, "WITHSCORES"), "ReJSON-RL": ("JSON.GET", key),
-                           "stream": ("XINFO", "STREAM", key, "FULL", "COUNT", 0)}[kind])
+                           "zset": ("ZRANGE", key, 0, -1, "WITHSCORES"), "ReJSON-RL": ("JSON.GET", key)}[kind])
 
 
 def _describe(client, key):

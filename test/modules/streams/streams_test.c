@@ -396,6 +396,17 @@ Test(streams, a_message_is_added_once_while_it_is_remembered)
     exec_fixture_deinit(&fixture);
 }
 
+Test(streams, xinfo_has_the_fields_of_idmp_and_xnack_before_their_use)
+{
+    struct exec_fixture fixture;
+
+    exec_fixture_init(&fixture);
+    EXEC_STEPS_IN(&fixture, {"XGROUP CREATE x g 0 MKSTREAM", "+OK"});
+    cr_expect_not_null(strstr(exec_run(&fixture, "XINFO STREAM x"), "idmp-duration\r\n:100\r\n"));
+    cr_expect_not_null(strstr(exec_run(&fixture, "XINFO STREAM x FULL"), "nacked-count\r\n:0\r\n"));
+    exec_fixture_deinit(&fixture);
+}
+
 static uint32_t pauses_count;
 
 static void count_pause(struct gf_pace *pace)

@@ -356,7 +356,7 @@ Test(slice_commands, groups)
         {"XAUTOCLAIM %s group second 0 - COUNT 990", "*3\r\n$5\r\n991-1\r\n*990\r\n",
          "*4\r\n:999\r\n$3\r\n1-1\r\n$5\r\n999-1\r\n*2\r\n*2\r\n$5\r\nfirst\r\n$1\r\n9\r\n"
          "*2\r\n$6\r\nsecond\r\n$3\r\n990\r\n"},
-        {"XINFO STREAM %s FULL COUNT 70", "*18\r\n", "*4\r\n:999\r\n"},
+        {"XINFO STREAM %s FULL COUNT 70", "*30\r\n", "*4\r\n:999\r\n"},
         {"XGROUP DELCONSUMER %s group second", ":990\r\n", "*4\r\n:9\r\n"},
     };
 
