@@ -351,6 +351,7 @@ gf_library(modules
 
   sets/sets.c
   sets/sets_combine.c
+  sets/sets_expire.c
   sets/sets_member.c
   sets/sets_random.c
   sets/sets_store.c

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "modules/exec.h"
+#include "modules/keyspace/object.h"
 
 /* Beside enum gf_event_class. */
 #define GF_EVENT_FIELDS (1u << 24)
@@ -20,6 +21,25 @@
 #define GF_SUBKEY_SPACE_ITEM (1u << 28)  /* I */
 #define GF_SUBKEY_SPACE_EVENT (1u << 29) /* V */
 #define GF_SUBKEY_CHANNELS (15u << 26)
+
+/* What is told when parts of a value have expired. */
+struct gf_purge_event {
+    uint32_t class;   /* enum gf_event_class */
+    uint32_t subkeys; /* one of GF_EVENT_SUBKEYS */
+    const char *name;
+};
+
+static inline struct gf_purge_event gf_purge_event_of(const struct gf_object *object)
+{
+    if (gf_object_type(object) == GF_TYPE_SET)
+        return (struct gf_purge_event){GF_EVENT_SET, GF_EVENT_MEMBERS, "sexpired"};
+    return (struct gf_purge_event){GF_EVENT_HASH, GF_EVENT_FIELDS, "hexpired"};
+}
+
+static inline bool gf_event_is_purge(struct gf_bytes name)
+{
+    return gf_bytes_is(name, "hexpired") || gf_bytes_is(name, "sexpired");
+}
 
 /* ---- for commands ---------------------------------------------------------------------------- */
 

@@ -275,7 +275,7 @@ static void key_gone(const struct gf_keyspace_context *context, const struct gf_
     (void)gf_moment_keep(worker, outer);
 }
 
-/* Fields of a hash go without a command, and it with the last of them. */
+/* Fields of a hash, or members of a set, go without a command, and it with the last of them. */
 static void fields_gone(const struct gf_keyspace_context *context,
                         const struct gf_keyspace *keyspace, const struct gf_object *object,
                         uint64_t count, bool ended)
@@ -283,15 +283,16 @@ static void fields_gone(const struct gf_keyspace_context *context,
     struct gf_worker *worker = gf_worker_of(gf_core_here());
     uint32_t db = database_of(worker, context, keyspace);
     struct gf_bytes key = gf_object_key(object);
+    struct gf_purge_event it = gf_purge_event_of(object);
 
     if (db >= worker->settings.databases)
         return;
     if (GF_UNLIKELY(worker->destinations != NULL) && db == 0)
-        gf_departure_note_fields(worker, key, ended);
+        gf_departure_note_fields(worker, object, ended);
     worker->counters.fields_expired += count;
-    gf_events_gone(&worker->events, db, key, GF_EVENT_HASH, "hexpired");
+    gf_events_gone(&worker->events, db, key, it.class, it.name);
     gf_subkeys_emit(&worker->events.events, NULL,
-                    (struct gf_subkey_event){GF_EVENT_FIELDS, "hexpired", db, key},
+                    (struct gf_subkey_event){it.subkeys, it.name, db, key},
                     gf_keyspace_purged_names(keyspace));
     if (ended)
         gf_events_gone(&worker->events, db, key, GF_EVENT_GENERIC, "del");

@@ -15,6 +15,7 @@
     X(lists) X(list_ends) X(list_range) X(list_middle) X(list_move) X(list_wait)            \
         X(list_move_many)                                                                   \
     X(sets) X(set_member) X(set_random) X(set_combine)                                      \
+        X(set_expire)                                                                       \
     X(hashes) X(hash_field) X(hash_all) X(hash_expire) X(hash_ex)                           \
     X(zsets) X(zset_range) X(zset_rank) X(zset_pop) X(zset_combine) X(zset_random)          \
         X(zset_due) X(zset_move)                                                            \

@@ -2,7 +2,7 @@
  *
  * The words are read in Redis's order, which is not always from left to right.
  */
-#include "modules/hashes/hashes.h"
+#include "modules/hashes/hashes_expire.h"
 
 /* What HGETEX and HSETEX do to expiries, and when HSETEX does anything at all. */
 enum option {
@@ -302,14 +302,6 @@ static void hsetex(struct gf_exec *x)
     {.name = "fields", .type = GF_ARG_BLOCK, .token = "FIELDS",                                   \
      GF_ARGS({.name = "numfields", .type = GF_ARG_INTEGER},                                       \
              {.name = "field", .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE})}
-/* The ways to say when fields expire, and one more. */
-#define EXPIRATION(...)                                                                           \
-    {.name = "expiration", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,                        \
-     GF_ARGS({.name = "seconds", .type = GF_ARG_INTEGER, .token = "EX"},                          \
-             {.name = "milliseconds", .type = GF_ARG_INTEGER, .token = "PX"},                     \
-             {.name = "unix-time-seconds", .type = GF_ARG_UNIX_TIME, .token = "EXAT"},            \
-             {.name = "unix-time-milliseconds", .type = GF_ARG_UNIX_TIME, .token = "PXAT"},       \
-             __VA_ARGS__)}
 
 static const struct gf_command commands[] = {
     {
@@ -326,7 +318,7 @@ static const struct gf_command commands[] = {
         .key_flags = GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_UPDATE,
         .since = "8.0.0", .group = "hash", .complexity = "O(N) in the number of fields named",
         .summary = "The values of fields, whose expiry is set or removed at the same time.",
-        GF_ARGS(KEY, EXPIRATION({.name = "persist", .type = GF_ARG_TOKEN, .token = "PERSIST"}),
+        GF_ARGS(KEY, GF_EXPIRY_TIMES({.name = "persist", .type = GF_ARG_TOKEN, .token = "PERSIST"}),
                 FIELDS),
     },
     {
@@ -341,7 +333,7 @@ static const struct gf_command commands[] = {
                 {.name = "condition", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
                  GF_ARGS({.name = "fnx", .type = GF_ARG_TOKEN, .token = "FNX"},
                          {.name = "fxx", .type = GF_ARG_TOKEN, .token = "FXX"})},
-                EXPIRATION({.name = "keepttl", .type = GF_ARG_TOKEN, .token = "KEEPTTL"}),
+                GF_EXPIRY_TIMES({.name = "keepttl", .type = GF_ARG_TOKEN, .token = "KEEPTTL"}),
                 {.name = "fields", .type = GF_ARG_BLOCK, .token = "FIELDS",
                  GF_ARGS({.name = "numfields", .type = GF_ARG_INTEGER},
                          {.name = "data", .type = GF_ARG_BLOCK, .flags = GF_ARG_MULTIPLE,

@@ -2,10 +2,11 @@
  *
  * The words are read in Redis's order, which is not always from left to right.
  */
+#include "modules/hashes/hashes_expire.h"
+
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/arguments/expire.h"
-#include "modules/hashes/hashes.h"
 
 #define EXPIRE_MS_MAX ((INT64_C(1) << 46) - 1) /* Redis keeps two of its 48 bits for later */
 
@@ -80,45 +81,41 @@ bool gf_hash_take_fields(struct gf_exec *x, uint32_t step, enum gf_message_id nu
     return true;
 }
 
-/* Answers one number for each word that is left. */
-static void outcome_for_all(struct gf_exec *x, const struct gf_args *fields, enum outcome outcome)
-{
-    gf_reply_array(x->reply, gf_args_left(fields));
-    for (uint32_t left = gf_args_left(fields); left > 0; left--)
-        gf_reply_int(x->reply, outcome);
-}
-
 /* HEXPIRE and its relatives. */
 
-enum condition {
-    CONDITION_NONE,
-    CONDITION_NX,
-    CONDITION_XX,
-    CONDITION_GT,
-    CONDITION_LT,
+static const struct gf_expiring_type field_type = {
+    .get = gf_hash_get,
+    .set_expire = gf_hash_set_expire,
+    .remove = gf_hash_remove,
+    .changed = gf_hash_changed,
+    .subkeys = GF_EVENT_FIELDS,
+    .expire_event = "hexpire",
+    .remove_event = "hdel",
+    .persist_event = "hpersist",
 };
 
-static enum condition condition_read(struct gf_args *args)
+enum gf_expiry_condition gf_expiry_condition_read(struct gf_args *args)
 {
     static const char *const words[] = {"NX", "XX", "GT", "LT"};
 
     for (uint32_t i = 0; i < GF_COUNT(words); i++)
         if (gf_args_skip_if(args, words[i]))
-            return (enum condition)(CONDITION_NX + i);
-    return CONDITION_NONE;
+            return (enum gf_expiry_condition)(GF_EXPIRY_NX + i);
+    return GF_EXPIRY_ALWAYS;
 }
 
 /* The fields and a condition, in any order; false when an error was answered. */
-static bool expire_read(struct gf_exec *x, struct gf_args *fields, enum condition *condition)
+static bool expire_read(struct gf_exec *x, struct gf_args *fields,
+                        enum gf_expiry_condition *condition)
 {
     struct gf_args *args = x->args;
     bool conflicts = false;
 
     while (gf_args_left(args) > 0) {
-        enum condition next = condition_read(args);
+        enum gf_expiry_condition next = gf_expiry_condition_read(args);
 
-        if (next != CONDITION_NONE) {
-            conflicts |= *condition != CONDITION_NONE && *condition != next;
+        if (next != GF_EXPIRY_ALWAYS) {
+            conflicts |= *condition != GF_EXPIRY_ALWAYS && *condition != next;
             *condition = next;
             continue;
         }
@@ -140,70 +137,73 @@ static bool expire_read(struct gf_exec *x, struct gf_args *fields, enum conditio
 }
 
 /* Does a field that expires at `current_ms` (0 = never) get the new time? */
-static bool condition_holds(enum condition condition, uint64_t current_ms, uint64_t when_ms)
+static bool condition_holds(enum gf_expiry_condition condition, uint64_t current_ms,
+                            uint64_t when_ms)
 {
     switch (condition) {
-    case CONDITION_NONE:
+    case GF_EXPIRY_ALWAYS:
         return true;
-    case CONDITION_NX:
+    case GF_EXPIRY_NX:
         return current_ms == 0;
-    case CONDITION_XX:
+    case GF_EXPIRY_XX:
         return current_ms != 0;
-    case CONDITION_GT:
+    case GF_EXPIRY_GT:
         return current_ms != 0 && when_ms > current_ms;
-    case CONDITION_LT:
+    case GF_EXPIRY_LT:
         return current_ms == 0 || when_ms < current_ms;
     }
     gf_panic(__FILE__, __LINE__, "a condition is one of them");
 }
 
 /* False when there is no memory. */
-static bool field_expire(struct gf_hash *hash, struct gf_bytes field, enum condition condition,
-                         uint64_t when_ms, enum outcome *ret_outcome)
+static bool part_expire(const struct gf_expiring_type *type, struct gf_hash *hash,
+                        struct gf_bytes part, struct gf_expiry expiry, enum outcome *ret_outcome)
 {
     struct gf_dict_entry entry;
 
-    if (!gf_hash_get(hash, field, &entry)) {
+    if (!type->get(hash, part, &entry)) {
         *ret_outcome = OUTCOME_NO_FIELD;
-    } else if (!condition_holds(condition, entry.expire_ms, when_ms)) {
+    } else if (!condition_holds(expiry.condition, entry.expire_ms, expiry.when_ms)) {
         *ret_outcome = OUTCOME_CONDITION;
-    } else if (when_ms <= hash->x->now_ms) {
-        gf_hash_remove(hash, field);
+    } else if (expiry.when_ms <= hash->x->now_ms) {
+        type->remove(hash, part);
         *ret_outcome = OUTCOME_REMOVED;
     } else {
         *ret_outcome = OUTCOME_DONE;
-        return gf_hash_set_expire(hash, field, when_ms);
+        return type->set_expire(hash, part, expiry.when_ms);
     }
     return true;
 }
 
 #define OUTCOMES_INLINE 64u /* fields of a command that need no memory */
 
-/* Every field that is named gets the time. The answer comes last, because there may be no memory;
- * what was done before that stays. */
-static void fields_expire(struct gf_hash *hash, struct gf_args *fields, enum condition condition,
-                          uint64_t when_ms)
+/* The answer comes last, because there may be no memory; what was done before that stays. */
+void gf_expiries_set(const struct gf_expiring_type *type, struct gf_hash *hash,
+                     struct gf_args *parts, struct gf_expiry expiry)
 {
     struct gf_exec *x = hash->x;
-    uint32_t count = gf_args_left(fields);
+    uint32_t count = gf_args_left(parts);
     int8_t few[OUTCOMES_INLINE];
     int8_t *outcomes = count <= OUTCOMES_INLINE ? few : gf_alloc_try(GF_MEMORY_OTHER, count);
     bool good = outcomes != NULL;
     struct gf_buf names = {0};
     bool changed = false;
 
+    if (hash->object)
+        gf_hash_purge(hash);
     for (uint32_t i = 0; good && i < count; i++) {
-        struct gf_bytes field = gf_args_next(fields);
+        struct gf_bytes part = gf_args_next(parts);
         enum outcome outcome;
 
-        good = field_expire(hash, field, condition, when_ms, &outcome);
+        good = part_expire(type, hash, part, expiry, &outcome);
         outcomes[i] = (int8_t)outcome;
         changed |= outcome >= OUTCOME_DONE;
         if (outcome >= OUTCOME_DONE)
-            gf_hash_note(hash, &names, field);
+            gf_subkeys_note(x, type->subkeys, &names, part);
     }
     if (changed)
-        gf_hash_changed(hash, when_ms <= x->now_ms ? "hdel" : "hexpire", &names);
+        type->changed(hash, expiry.when_ms <= x->now_ms ? type->remove_event : type->expire_event,
+                      &names);
     if (good) {
         gf_reply_array(x->reply, count);
         for (uint32_t i = 0; i < count; i++)
@@ -217,23 +217,14 @@ static void fields_expire(struct gf_hash *hash, struct gf_args *fields, enum con
 
 static void expire_in(struct gf_exec *x, int64_t unit_ms, uint64_t base_ms)
 {
-    struct gf_bytes key = gf_args_next(x->args);
-    enum condition condition = CONDITION_NONE;
+    struct gf_expiry expiry = {0};
     struct gf_args fields = {0};
     struct gf_hash hash;
-    uint64_t when_ms;
 
-    if (!gf_hash_find(x, key, &hash) ||
-        !gf_hash_read_when(x, gf_args_next(x->args), unit_ms, base_ms, &when_ms))
-        return;
-    if (!expire_read(x, &fields, &condition))
-        return;
-    if (!hash.object) {
-        outcome_for_all(x, &fields, OUTCOME_NO_FIELD);
-        return;
-    }
-    gf_hash_purge(&hash);
-    fields_expire(&hash, &fields, condition, when_ms);
+    if (gf_hash_find(x, gf_args_next(x->args), &hash) &&
+        gf_hash_read_when(x, gf_args_next(x->args), unit_ms, base_ms, &expiry.when_ms) &&
+        expire_read(x, &fields, &expiry.condition))
+        gf_expiries_set(&field_type, &hash, &fields, expiry);
 }
 
 static void hexpire(struct gf_exec *x)
@@ -256,24 +247,32 @@ static void hpexpireat(struct gf_exec *x)
     expire_in(x, 1, 0);
 }
 
-/* HTTL and its relatives: from base_ms to the expiry, in units of unit_ms, rounded up. */
+/* HTTL and its relatives. */
+
+void gf_expiries_answer(const struct gf_expiring_type *type, const struct gf_hash *hash,
+                        struct gf_args *parts, uint64_t unit_ms, uint64_t base_ms)
+{
+    struct gf_reply *reply = hash->x->reply;
+
+    gf_reply_array(reply, gf_args_left(parts));
+    while (gf_args_left(parts) > 0) {
+        struct gf_dict_entry entry;
+
+        if (!type->get(hash, gf_args_next(parts), &entry))
+            gf_reply_int(reply, OUTCOME_NO_FIELD);
+        else if (entry.expire_ms == 0)
+            gf_reply_int(reply, OUTCOME_NO_EXPIRY);
+        else
+            gf_reply_int(reply, (int64_t)((entry.expire_ms - base_ms + unit_ms - 1) / unit_ms));
+    }
+}
+
 static void expiry_answer(struct gf_exec *x, uint64_t unit_ms, uint64_t base_ms)
 {
     struct gf_hash hash;
 
-    if (!gf_hash_find(x, gf_args_next(x->args), &hash) || !gf_hash_read_fields(x))
-        return;
-    gf_reply_array(x->reply, gf_args_left(x->args));
-    while (gf_args_left(x->args) > 0) {
-        struct gf_dict_entry entry;
-
-        if (!gf_hash_get(&hash, gf_args_next(x->args), &entry))
-            gf_reply_int(x->reply, OUTCOME_NO_FIELD);
-        else if (entry.expire_ms == 0)
-            gf_reply_int(x->reply, OUTCOME_NO_EXPIRY);
-        else
-            gf_reply_int(x->reply, (int64_t)((entry.expire_ms - base_ms + unit_ms - 1) / unit_ms));
-    }
+    if (gf_hash_find(x, gf_args_next(x->args), &hash) && gf_hash_read_fields(x))
+        gf_expiries_answer(&field_type, &hash, x->args, unit_ms, base_ms);
 }
 
 static void httl(struct gf_exec *x)
@@ -297,45 +296,50 @@ static void hpexpiretime(struct gf_exec *x)
 }
 
 /* Taking an expiry away needs no memory: its number gets shorter. */
-static enum outcome field_persist(struct gf_hash *hash, struct gf_bytes field)
+static enum outcome part_persist(const struct gf_expiring_type *type, struct gf_hash *hash,
+                                 struct gf_bytes part)
 {
     struct gf_dict_entry entry;
     bool done;
 
-    if (!gf_hash_get(hash, field, &entry))
+    if (!type->get(hash, part, &entry))
         return OUTCOME_NO_FIELD;
     if (entry.expire_ms == 0)
         return OUTCOME_NO_EXPIRY;
-    done = gf_hash_set_expire(hash, field, 0);
+    done = type->set_expire(hash, part, 0);
     GF_ASSERT(done);
     return OUTCOME_DONE;
 }
 
-static void hpersist(struct gf_exec *x)
+void gf_expiries_remove(const struct gf_expiring_type *type, struct gf_hash *hash,
+                        struct gf_args *parts)
 {
+    struct gf_exec *x = hash->x;
     struct gf_buf names = {0};
-    struct gf_hash hash;
     bool changed = false;
 
-    if (!gf_hash_find(x, gf_args_next(x->args), &hash) || !gf_hash_read_fields(x))
-        return;
-    if (!hash.object) {
-        outcome_for_all(x, x->args, OUTCOME_NO_FIELD);
-        return;
-    }
-    gf_hash_purge(&hash);
-    gf_reply_array(x->reply, gf_args_left(x->args));
-    while (gf_args_left(x->args) > 0) {
-        struct gf_bytes field = gf_args_next(x->args);
-        enum outcome outcome = field_persist(&hash, field);
+    if (hash->object)
+        gf_hash_purge(hash);
+    gf_reply_array(x->reply, gf_args_left(parts));
+    while (gf_args_left(parts) > 0) {
+        struct gf_bytes part = gf_args_next(parts);
+        enum outcome outcome = part_persist(type, hash, part);
 
         changed |= outcome == OUTCOME_DONE;
         if (outcome == OUTCOME_DONE)
-            gf_hash_note(&hash, &names, field);
+            gf_subkeys_note(x, type->subkeys, &names, part);
         gf_reply_int(x->reply, outcome);
     }
     if (changed)
-        gf_hash_changed(&hash, "hpersist", &names);
+        type->changed(hash, type->persist_event, &names);
+}
+
+static void hpersist(struct gf_exec *x)
+{
+    struct gf_hash hash;
+
+    if (gf_hash_find(x, gf_args_next(x->args), &hash) && gf_hash_read_fields(x))
+        gf_expiries_remove(&field_type, &hash, x->args);
 }
 
 /* clang-format off */
@@ -344,12 +348,6 @@ static void hpersist(struct gf_exec *x)
     {.name = "fields", .type = GF_ARG_BLOCK, .token = "FIELDS",                                   \
      GF_ARGS({.name = "numfields", .type = GF_ARG_INTEGER},                                       \
              {.name = "field", .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE})}
-#define CONDITION                                                                                 \
-    {.name = "condition", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,                         \
-     GF_ARGS({.name = "nx", .type = GF_ARG_TOKEN, .token = "NX"},                                 \
-             {.name = "xx", .type = GF_ARG_TOKEN, .token = "XX"},                                 \
-             {.name = "gt", .type = GF_ARG_TOKEN, .token = "GT"},                                 \
-             {.name = "lt", .type = GF_ARG_TOKEN, .token = "LT"})}
 /* A row of the four setters, and one of the four getters. */
 #define SETTER(command, function, time, kind, what)                                               \
     {                                                                                             \
@@ -357,7 +355,7 @@ static void hpersist(struct gf_exec *x)
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,     \
         .since = "7.4.0", .group = "hash", .complexity = "O(N) in the number of fields named",    \
         .summary = what,                                                                          \
-        GF_ARGS(KEY, {.name = time, .type = kind}, CONDITION, FIELDS),                            \
+        GF_ARGS(KEY, {.name = time, .type = kind}, GF_EXPIRY_CONDITION, FIELDS),                  \
     }
 #define GETTER(command, function, what)                                                           \
     {                                                                                             \

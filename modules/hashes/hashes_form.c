@@ -127,11 +127,13 @@ void gf_hash_purge(struct gf_hash *hash)
                              .now_ms = x->now_ms,
                              .steps = PURGE_BUCKETS_MAX};
     struct gf_buf names = {0};
+    struct gf_purge_event event;
 
     if (GF_LIKELY(!gf_object_goes(hash->object)))
         return;
 
-    fields_purge(&purge, x->events->wanted & GF_EVENT_FIELDS ? &names : NULL);
+    event = gf_purge_event_of(hash->object);
+    fields_purge(&purge, x->events->wanted & event.subkeys ? &names : NULL);
     hash->object = purge.object;
     if (purge.count == 0)
         return;
@@ -139,8 +141,8 @@ void gf_hash_purge(struct gf_hash *hash)
     gf_keyspace_changed(x->keyspace, hash->object);
     if (x->lookups)
         x->lookups->fields_expired += purge.count;
-    gf_exec_event(x, x->db, hash->key, GF_EVENT_HASH, "hexpired");
-    gf_subkeys_tell(x, GF_EVENT_FIELDS, "hexpired", hash->key, &names);
+    gf_exec_event(x, x->db, hash->key, event.class, event.name);
+    gf_subkeys_tell(x, event.subkeys, event.name, hash->key, &names);
 }
 
 bool gf_hash_find_to_change(struct gf_exec *x, struct gf_bytes key, struct gf_hash *ret_hash)

@@ -362,7 +362,9 @@ static void member_visit(void *context, const struct gf_dict_entry *entry)
     char text[GF_PACKED_TEXT_MAX];
     uint64_t sum = run->hash;
 
-    run->hash = 0;
+    if (entry->expire_ms != 0 && entry->expire_ms <= run->digest->now_ms)
+        return;
+    run->hash = entry->expire_ms;
     element_add(run, gf_packed_text(&entry->key, text));
     run->hash += sum;
 }
@@ -411,7 +413,7 @@ static bool packed_part(struct run *run, const struct gf_object *object)
                                                       .expire_ms = entry.expire_ms},
                               NULL);
     } else {
-        for (gf_set_walk_init(&members, object); gf_set_walk_next(&members, &entry.key);)
+        for (gf_set_walk_init(&members, object, 0); gf_set_walk_next(&members, &entry.key);)
             (void)gf_dict_put(&dict, gf_packed_text(&entry.key, key), NULL, NULL);
     }
     has_more = dict_part(run, &dict);
@@ -466,6 +468,8 @@ uint64_t gf_digest_value(const struct gf_type *type, const struct gf_object *obj
     /* Whether an expired field is still in memory depends on the background. */
     if (type->id == GF_TYPE_HASH)
         return gf_hash_digest(object, seed, now_ms);
+    if (type->id == GF_TYPE_SET)
+        return gf_set_digest(object, seed, now_ms);
     if (type->digest)
         return type->digest(object, seed);
     if (object->flags & GF_OBJECT_POINTER)

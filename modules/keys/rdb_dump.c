@@ -56,14 +56,18 @@ static uint32_t list_dump(struct gf_object *object, struct gf_rdb_collection *ou
     return GF_RDB_VERSION_DUMP;
 }
 
+/* Redis's form for members that expire is not known here. */
 static uint32_t set_dump(const struct gf_object *object, struct gf_rdb_collection *out)
 {
     struct gf_set_walk walk;
     struct gf_packed_view member;
     char text[GF_PACKED_TEXT_MAX];
 
-    collection_begin(out, GF_RDB_SET, gf_set_count(object));
-    gf_set_walk_init(&walk, object);
+    if (gf_object_goes(object) &&
+        ((const struct gf_dict *)gf_object_pointer(object))->expiring_count > 0)
+        return 0;
+    collection_begin(out, GF_RDB_SET, gf_set_count(object, 0));
+    gf_set_walk_init(&walk, object, 0);
     while (gf_set_walk_next(&walk, &member))
         gf_rdb_collection_add(out, &(struct gf_rdb_element){.text = gf_packed_text(&member, text)});
     return GF_RDB_VERSION_DUMP;

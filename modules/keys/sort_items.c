@@ -100,13 +100,13 @@ static void range_of(const struct gf_sort_order *order, uint64_t total, uint64_t
     *ret_count = left;
 }
 
-static bool load_set(struct gf_object *object, struct gf_sort_items *items)
+static bool load_set(struct gf_object *object, uint64_t now_ms, struct gf_sort_items *items)
 {
     char text[GF_PACKED_TEXT_MAX];
     struct gf_packed_view member;
     struct gf_set_walk walk;
 
-    gf_set_walk_init(&walk, object);
+    gf_set_walk_init(&walk, object, now_ms);
     while (gf_set_walk_next(&walk, &member)) {
         if (!gf_sort_items_add(items, gf_packed_text(&member, text)))
             return false;
@@ -199,7 +199,8 @@ static bool load_range(const struct collection *collection, uint64_t first, uint
     return true;
 }
 
-static void collection_open(struct gf_object *object, struct collection *ret_collection)
+static void collection_open(struct gf_object *object, uint64_t now_ms,
+                            struct collection *ret_collection)
 {
     ret_collection->object = object;
     ret_collection->type = object != NULL ? gf_object_type(object) : GF_TYPE_SET;
@@ -209,7 +210,7 @@ static void collection_open(struct gf_object *object, struct collection *ret_col
     } else if (ret_collection->type == GF_TYPE_ZSET) {
         ret_collection->count = gf_zset_count_of(object);
     } else {
-        ret_collection->count = gf_set_count(object);
+        ret_collection->count = gf_set_count(object, now_ms);
     }
 }
 
@@ -221,10 +222,10 @@ bool gf_sort_items_load(struct gf_exec *x, struct gf_object *object,
 
     items->pace = &x->pace;
     items->rows.size = sizeof(struct gf_sort_item);
-    collection_open(object, &collection);
+    collection_open(object, x->now_ms, &collection);
     range_of(order, collection.count, ret_first, ret_count);
     if (collection.type == GF_TYPE_SET)
-        return load_set(object, items);
+        return load_set(object, x->now_ms, items);
     if (!order->unsorted) /* all of them: even those that are not wanted must be numbers */
         return load_range(&collection, 0, collection.count, false, items);
     if (!load_range(&collection, *ret_first, *ret_count, order->descending, items))

@@ -55,7 +55,7 @@ struct gf_object *gf_stub_find(const struct gf_keyspace *keyspace, uint64_t hash
 /* The deadlines must fit behind the key. */
 static bool parts_may_go(const struct gf_object *object)
 {
-    return gf_object_type(object) == GF_TYPE_HASH &&
+    return (gf_object_type(object) == GF_TYPE_HASH || gf_object_type(object) == GF_TYPE_SET) &&
            gf_object_key(object).size < GF_SLAB_SIZE_MAX / 2;
 }
 

@@ -7,7 +7,7 @@
 
 static const char *set_encoding_name(const struct gf_object *object)
 {
-    switch ((enum gf_set_encoding)gf_object_encoding(object)) {
+    switch ((enum gf_set_encoding)(gf_object_encoding(object) & ~GF_ENCODING_GOES)) {
     case GF_SET_INTS:
         return "intset";
     case GF_SET_PACKED:
@@ -58,21 +58,37 @@ static const void *set_prefetch(const void *value, struct gf_bytes element, uint
     return gf_dict_prefetch(value, element, step, at);
 }
 
-/* Does not depend on the order: a sum. */
-static uint64_t set_digest(const struct gf_object *object, uint64_t seed)
+static uint64_t member_digest(const struct gf_dict_entry *entry, uint64_t seed)
 {
     char text[GF_PACKED_TEXT_MAX];
-    struct gf_packed_view member;
-    struct gf_set_walk walk;
+    struct gf_bytes bytes = gf_packed_text(&entry->key, text);
+
+    return gf_hash64(bytes.data, bytes.size, seed + entry->expire_ms);
+}
+
+/* Does not depend on the order: a sum. */
+uint64_t gf_set_digest(const struct gf_object *object, uint64_t seed, uint64_t now_ms)
+{
+    struct gf_dict_entry entry = {0};
+    struct gf_hash_walk table;
+    struct gf_set_walk small;
     uint64_t sum = 0;
 
-    gf_set_walk_init(&walk, object);
-    while (gf_set_walk_next(&walk, &member)) {
-        struct gf_bytes bytes = gf_packed_text(&member, text);
-
-        sum += gf_hash64(bytes.data, bytes.size, seed);
+    if (!gf_set_is_table(object)) {
+        for (gf_set_walk_init(&small, object, 0); gf_set_walk_next(&small, &entry.key);)
+            sum += member_digest(&entry, seed);
+        return sum;
     }
+    gf_hash_walk_all(&table, object);
+    table.now_ms = now_ms;
+    while (gf_hash_walk_next(&table, &entry))
+        sum += member_digest(&entry, seed);
     return sum;
+}
+
+static uint64_t set_digest(const struct gf_object *object, uint64_t seed)
+{
+    return gf_set_digest(object, seed, 0);
 }
 
 static void *set_create_draft(uint64_t hash_seed)
@@ -82,7 +98,7 @@ static void *set_create_draft(uint64_t hash_seed)
 
 static bool set_finish(struct gf_loader *loader, struct gf_value *draft)
 {
-    return gf_dict_finish(loader, draft) && draft->encoding == GF_SET_TABLE;
+    return gf_dict_finish(loader, draft) && gf_set_table_fits(draft->pointer, draft->encoding);
 }
 
 static const struct gf_piece_type set_pieces = {
@@ -105,6 +121,8 @@ static const struct gf_type set_type = {
     .memory = set_memory,
     .length = set_length,
     .prefetch = set_prefetch,
+    .gone = gf_hash_gone,
+    .purge = gf_hash_purge_fields,
     .digest = set_digest,
     .save = gf_set_save,
     .load = gf_set_load,

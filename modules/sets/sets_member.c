@@ -12,7 +12,7 @@ static void tell_changed(struct gf_exec *x, const struct gf_set *set, const char
 /* The set is gone when nothing is in it. */
 static void tell_removed(struct gf_exec *x, struct gf_set *set, const char *name)
 {
-    bool gone = gf_set_remove_empty(set);
+    bool gone = gf_set_remove_empty(set, x->now_ms);
 
     tell_changed(x, set, name);
     if (gone)
@@ -27,6 +27,7 @@ static void sadd(struct gf_exec *x)
 
     if (!gf_set_find(x, &set))
         return;
+    gf_set_purge(x, &set);
     expected = gf_args_left(x->args);
     fits = gf_set_expect(x, &set, expected);
     while (fits && gf_args_left(x->args) > 0) {
@@ -50,8 +51,9 @@ static void srem(struct gf_exec *x)
 
     if (!gf_set_find(x, &set))
         return;
+    gf_set_purge(x, &set);
     while (gf_args_left(x->args) > 0)
-        removed += gf_set_remove(&set, gf_args_next(x->args));
+        removed += gf_set_remove(&set, gf_args_next(x->args), x->now_ms);
     if (removed > 0)
         tell_removed(x, &set, "srem");
     gf_reply_int(x->reply, removed);
@@ -62,7 +64,7 @@ static void sismember(struct gf_exec *x)
     struct gf_set set;
 
     if (gf_set_find(x, &set))
-        gf_reply_int(x->reply, gf_set_has(set.object, gf_args_next(x->args)));
+        gf_reply_int(x->reply, gf_set_has(set.object, gf_args_next(x->args), x->now_ms));
 }
 
 static void smismember(struct gf_exec *x)
@@ -73,7 +75,7 @@ static void smismember(struct gf_exec *x)
         return;
     gf_reply_array(x->reply, gf_args_left(x->args));
     while (gf_args_left(x->args) > 0)
-        gf_reply_int(x->reply, gf_set_has(set.object, gf_args_next(x->args)));
+        gf_reply_int(x->reply, gf_set_has(set.object, gf_args_next(x->args), x->now_ms));
 }
 
 static void scard(struct gf_exec *x)
@@ -81,7 +83,7 @@ static void scard(struct gf_exec *x)
     struct gf_set set;
 
     if (gf_set_find(x, &set))
-        gf_reply_int(x->reply, (int64_t)gf_set_count(set.object));
+        gf_reply_int(x->reply, (int64_t)gf_set_count(set.object, x->now_ms));
 }
 
 static void smembers(struct gf_exec *x)
@@ -90,10 +92,10 @@ static void smembers(struct gf_exec *x)
     struct gf_set_walk walk;
     struct gf_set set;
 
-    if (!gf_set_find(x, &set) || gf_exec_is_long(x, gf_set_count(set.object)))
+    if (!gf_set_find(x, &set) || gf_exec_is_long(x, gf_set_count(set.object, 0)))
         return;
-    gf_reply_set(x->reply, gf_set_count(set.object));
-    gf_set_walk_init(&walk, set.object);
+    gf_reply_set(x->reply, gf_set_count(set.object, x->now_ms));
+    gf_set_walk_init(&walk, set.object, x->now_ms);
     while (gf_set_walk_next(&walk, &member)) {
         gf_packed_reply(x->reply, &member);
         gf_exec_pause(x, gf_packed_steps(&member));
@@ -121,7 +123,7 @@ static void move_member(struct gf_exec *x, struct gf_set *from, struct gf_set *t
     /* The objects of one keyspace move when others change. */
     from->object =
         gf_keyspace_peek(from->place.keyspace, from->place.hash, from->place.key, x->now_ms);
-    (void)gf_set_remove(from, member);
+    (void)gf_set_remove(from, member, x->now_ms);
     GF_EXEC_DID(x, GF_BYTES("SREM"), from->place.key, member);
     tell_removed(x, from, "srem");
     if (added == GF_SET_ADDED) {
@@ -146,8 +148,8 @@ static void smove(struct gf_exec *x)
     }
     if (!gf_set_find(x, &to))
         return;
-    if (from.object == to.object || !gf_set_has(from.object, member))
-        gf_reply_int(x->reply, gf_set_has(from.object, member));
+    if (from.object == to.object || !gf_set_has(from.object, member, x->now_ms))
+        gf_reply_int(x->reply, gf_set_has(from.object, member, x->now_ms));
     else
         move_member(x, &from, &to, member);
 }
@@ -179,7 +181,10 @@ static void scan_member(struct scan *scan, const struct gf_packed_view *member)
 
 static void scan_visit(void *context, const struct gf_dict_entry *entry)
 {
-    scan_member(context, &entry->key);
+    struct scan *scan = context;
+
+    if (entry->expire_ms == 0 || entry->expire_ms > scan->x->now_ms)
+        scan_member(scan, &entry->key);
 }
 
 /* Small sets are visited as a whole, whatever COUNT says. Returns the next cursor. */
@@ -188,9 +193,9 @@ static uint64_t scan_part(struct scan *scan, const struct gf_object *object, uin
     struct gf_packed_view member;
     struct gf_set_walk walk;
 
-    if (gf_object_encoding(object) == GF_SET_TABLE)
+    if (gf_set_is_table(object))
         return gf_dict_scan(gf_object_pointer(object), cursor, scan->wanted, scan_visit, scan);
-    gf_set_walk_init(&walk, object);
+    gf_set_walk_init(&walk, object, scan->x->now_ms);
     while (gf_set_walk_next(&walk, &member))
         scan_member(scan, &member);
     return 0;
@@ -246,7 +251,7 @@ static void sscan(struct gf_exec *x)
         return;
     }
     (void)gf_args_next(x->args);
-    if (scan_read(x, &scan) && !gf_scan_is_long(x, scan.wanted, gf_set_count(set.object)))
+    if (scan_read(x, &scan) && !gf_scan_is_long(x, scan.wanted, gf_set_count(set.object, 0)))
         scan_answer(x, &scan, set.object, cursor);
 }
 

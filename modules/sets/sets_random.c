@@ -2,6 +2,7 @@
 #include "core/alloc.h"
 #include "core/random.h"
 #include "modules/sets/sets.h"
+#include "modules/shapes/dict_class.h"
 #include "protocol/reply_budget.h"
 
 /* Bytes that the answer with a member takes at least; an answer is no longer than a string. */
@@ -19,12 +20,44 @@ static void set_reply(struct gf_exec *x, const struct gf_object *object)
     struct gf_packed_view member;
     struct gf_set_walk walk;
 
-    gf_set_walk_init(&walk, object);
+    gf_set_walk_init(&walk, object, x->now_ms);
     while (gf_set_walk_next(&walk, &member))
         member_reply(x, &member);
 }
 
 /* ---- SPOP ----------------------------------------------------------------------------------- */
+
+/* A log has only the seed, and the layout of a table depends on when it was purged. So a set whose
+ * members expire is purged whole, and the choice then ignores its layout.
+ *
+ * Returns    false: the command is postponed
+ */
+static bool pop_prepare(struct gf_exec *x, struct gf_set *set, uint64_t count)
+{
+    const struct gf_dict *dict = gf_object_pointer(set->object);
+
+    if (gf_exec_is_long(x, gf_dict_expired_count(dict, x->now_ms) + count))
+        return false;
+    while (dict->first_expire_ms <= x->now_ms) {
+        uint64_t before = gf_dict_count(dict);
+
+        gf_set_purge(x, set);
+        gf_exec_pause(x, (uint32_t)(before - gf_dict_count(dict)));
+    }
+    return true;
+}
+
+static struct gf_packed_view member_choose(struct gf_exec *x, const struct gf_object *object,
+                                           uint64_t *seed)
+{
+    struct gf_dict_entry entry;
+
+    if (gf_object_goes(object))
+        gf_dict_class_random(gf_object_pointer(object), seed, &entry);
+    else
+        gf_set_random(object, x->now_ms, seed, &entry.key);
+    return entry.key;
+}
 
 /* A member is answered, then removed. */
 static void pop_one(struct gf_exec *x, struct gf_set *set, uint64_t *seed)
@@ -34,7 +67,7 @@ static void pop_one(struct gf_exec *x, struct gf_set *set, uint64_t *seed)
     struct gf_bytes bytes;
     bool removed;
 
-    gf_set_random(set->object, seed, &member);
+    member = member_choose(x, set->object, seed);
     gf_packed_reply(x->reply, &member);
     bytes = gf_packed_text(&member, text);
     /* What is in the set's own memory moves while it is removed. */
@@ -42,14 +75,14 @@ static void pop_one(struct gf_exec *x, struct gf_set *set, uint64_t *seed)
         memcpy(text, bytes.data, bytes.size);
         bytes.data = text;
     }
-    removed = gf_set_remove(set, bytes);
+    removed = gf_set_remove(set, bytes, x->now_ms);
     GF_ASSERT(removed);
 }
 
 /* What SPOP says of the set afterwards. */
 static void tell_popped(struct gf_exec *x, struct gf_set *set)
 {
-    bool gone = gf_set_remove_empty(set);
+    bool gone = gf_set_remove_empty(set, x->now_ms);
 
     gf_exec_changed(x, x->db, set->place.key, GF_EVENT_SET, "spop");
     if (gone)
@@ -59,7 +92,7 @@ static void tell_popped(struct gf_exec *x, struct gf_set *set)
 /* Every member goes: nothing is chosen. */
 static void pop_all(struct gf_exec *x, struct gf_set *set)
 {
-    gf_reply_set(x->reply, gf_set_count(set->object));
+    gf_reply_set(x->reply, gf_set_count(set->object, x->now_ms));
     set_reply(x, set->object);
     gf_keyspace_remove(set->place.keyspace, set->place.hash, set->object);
     gf_exec_changed(x, x->db, set->place.key, GF_EVENT_SET, "spop");
@@ -75,7 +108,7 @@ static bool choose(struct gf_exec *x, const struct gf_object *object, uint64_t l
     struct gf_packed_view member;
 
     while (gf_dict_count(chosen) < left) {
-        gf_set_random(object, &seed, &member);
+        gf_set_random(object, x->now_ms, &seed, &member);
         if (gf_dict_put(chosen, gf_packed_text(&member, text), NULL, NULL) == GF_DICT_NO_MEMORY)
             return false;
         gf_exec_pause(x, 1);
@@ -90,10 +123,10 @@ static void answer_gone(struct gf_exec *x, const struct gf_dict *dict,
     struct gf_dict_walk walk;
     struct gf_dict_entry entry;
 
-    gf_reply_set(x->reply, gf_dict_count(dict) - gf_set_count(staying));
+    gf_reply_set(x->reply, gf_dict_count(dict) - gf_set_count(staying, x->now_ms));
     gf_dict_walk_init(&walk, dict);
     while (gf_dict_walk_next(&walk, &entry)) {
-        if (!gf_set_has_view(staying, &entry.key))
+        if (!gf_set_has_view(staying, &entry.key, x->now_ms))
             gf_packed_reply(x->reply, &entry.key);
         gf_exec_pause(x, gf_packed_steps(&entry.key));
     }
@@ -150,13 +183,16 @@ static void pop_count(struct gf_exec *x, struct gf_set *set, uint64_t count)
         gf_reply_set(x->reply, 0);
         return;
     }
-    left = gf_set_count(set->object) > count ? gf_set_count(set->object) - count : 0;
-    if (gf_exec_is_long(x, gf_set_count(set->object) - left))
+    left = gf_set_count(set->object, x->now_ms) > count
+               ? gf_set_count(set->object, x->now_ms) - count
+               : 0;
+    if (gf_exec_is_long(x, gf_set_count(set->object, x->now_ms) - left))
         return;
     if (left == 0) {
         pop_all(x, set);
         return;
     }
+    /* Not with GF_ENCODING_GOES: a new set would lose the expiries. */
     if (left * POP_MOST <= count && gf_object_encoding(set->object) == GF_SET_TABLE) {
         pop_most(x, set, left);
         return;
@@ -184,7 +220,8 @@ static void spop(struct gf_exec *x)
         gf_reply_error(x->reply, GF_MSG_MUST_BE_POSITIVE);
         return;
     }
-    if (!gf_set_find(x, &set))
+    if (!gf_set_find(x, &set) ||
+        (set.object && gf_object_goes(set.object) && !pop_prepare(x, &set, (uint64_t)count)))
         return;
     if (counted) {
         pop_count(x, &set, (uint64_t)count);
@@ -206,7 +243,7 @@ static void answer_repeated(struct gf_exec *x, const struct gf_object *object, u
 
     gf_reply_array(x->reply, count);
     while (count-- > 0 && !gf_reply_is_cut(x->reply)) {
-        gf_set_random(object, &seed, &member);
+        gf_set_random(object, x->now_ms, &seed, &member);
         member_reply(x, &member);
     }
 }
@@ -215,13 +252,13 @@ static void answer_repeated(struct gf_exec *x, const struct gf_object *object, u
  * the probability that makes all choices equally likely (D. Knuth, TAOCP vol. 2, algorithm S). */
 static void answer_many(struct gf_exec *x, const struct gf_object *object, uint64_t count)
 {
-    uint64_t left = gf_set_count(object);
+    uint64_t left = gf_set_count(object, x->now_ms);
     uint64_t seed = x->seed;
     struct gf_packed_view member;
     struct gf_set_walk walk;
 
     gf_reply_array(x->reply, count);
-    gf_set_walk_init(&walk, object);
+    gf_set_walk_init(&walk, object, x->now_ms);
     while (count > 0 && gf_set_walk_next(&walk, &member)) {
         if (gf_random_next(&seed) % left < count) {
             gf_packed_reply(x->reply, &member);
@@ -246,7 +283,7 @@ static bool answer_few(struct gf_exec *x, const struct gf_object *object, uint64
 
     gf_dict_init(&chosen, GF_DICT_KEYS, seed);
     while (good && gf_dict_count(&chosen) < count) {
-        gf_set_random(object, &seed, &member);
+        gf_set_random(object, x->now_ms, &seed, &member);
         good = gf_dict_put(&chosen, gf_packed_text(&member, text), NULL, NULL) != GF_DICT_NO_MEMORY;
         gf_exec_pause(x, 1);
     }
@@ -262,14 +299,14 @@ static bool answer_few(struct gf_exec *x, const struct gf_object *object, uint64
 
 static void answer_different(struct gf_exec *x, const struct gf_object *object, uint64_t wanted)
 {
-    uint64_t count = gf_set_count(object);
+    uint64_t count = gf_set_count(object, x->now_ms);
 
     if (gf_exec_is_long(x, wanted > count / 4 ? count : wanted))
         return;
     if (wanted >= count) {
         gf_reply_array(x->reply, count);
         set_reply(x, object);
-    } else if (wanted > count / 4 || gf_object_encoding(object) != GF_SET_TABLE) {
+    } else if (wanted > count / 4 || !gf_set_is_table(object)) {
         answer_many(x, object, wanted);
     } else if (!answer_few(x, object, wanted)) {
         gf_reply_error(x->reply, GF_MSG_OOM);
@@ -319,7 +356,7 @@ static void srandmember(struct gf_exec *x)
             gf_reply_null(x->reply);
             return;
         }
-        gf_set_random(set.object, &seed, &member);
+        gf_set_random(set.object, x->now_ms, &seed, &member);
         gf_packed_reply(x->reply, &member);
     }
 }

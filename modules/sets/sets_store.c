@@ -3,12 +3,13 @@
  * Saved:  encoding, then
  *   GF_SET_INTS    count, the first integer, then how much larger each next one is
  *   GF_SET_PACKED  count, the run
- *   GF_SET_TABLE   as gf_dict_save writes it
+ *   GF_SET_TABLE   as gf_dict_save writes it; also with GF_ENCODING_GOES
  */
 #include <stdlib.h>
 
 #include "core/alloc.h"
 #include "modules/keyspace/dump.h"
+#include "modules/keyspace/payload.h"
 #include "modules/sets/sets.h"
 #include "modules/store.h"
 
@@ -186,18 +187,18 @@ static void save_members(const struct gf_object *object, struct gf_saver *saver)
     struct gf_packed_view member;
     struct gf_set_walk walk;
 
-    gf_save_u64(saver, gf_set_count(object));
-    gf_set_walk_init(&walk, object);
+    gf_save_u64(saver, gf_set_count(object, 0));
+    gf_set_walk_init(&walk, object, 0);
     while (gf_set_walk_next(&walk, &member))
         gf_save_bytes(saver, gf_packed_text(&member, text));
 }
 
 void gf_set_save(const struct gf_object *object, struct gf_saver *saver)
 {
-    enum gf_set_encoding encoding = (enum gf_set_encoding)gf_object_encoding(object);
+    uint8_t encoding = gf_object_encoding(object);
 
     gf_save_u64(saver, encoding == GF_SET_PACKED ? SAVED_MEMBERS : encoding);
-    switch (encoding) {
+    switch ((enum gf_set_encoding)(encoding & ~GF_ENCODING_GOES)) {
     case GF_SET_INTS:
         save_ints(object, saver);
         return;
@@ -345,12 +346,27 @@ static bool load_packed(struct gf_loader *loader, struct gf_value *value)
     return members_finish(&block, count, good, loader->hash_seed, value);
 }
 
+/* Without the bit nobody would ask when its members go. */
+bool gf_set_table_fits(const struct gf_dict *dict, uint64_t encoding)
+{
+    return encoding == (GF_SET_TABLE | GF_ENCODING_GOES) ||
+           (encoding == GF_SET_TABLE && dict->first_expire_ms == UINT64_MAX);
+}
+
+bool gf_set_payload_expires(struct gf_bytes payload)
+{
+    struct gf_loader loader = {.at = payload.data, .end = payload.data + payload.size};
+
+    return payload.size > 0 && gf_payload_is_own(payload) && *loader.at++ == GF_TYPE_SET &&
+           (gf_load_u64(&loader) & GF_ENCODING_GOES);
+}
+
 static bool load_table(struct gf_loader *loader, struct gf_value *value)
 {
     struct gf_dict *dict = gf_alloc(GF_MEMORY_DATA, sizeof(*dict));
 
     if (gf_dict_load(dict, GF_DICT_KEYS, loader)) {
-        if (gf_dict_count(dict) > 0) {
+        if (gf_dict_count(dict) > 0 && gf_set_table_fits(dict, value->encoding)) {
             value->pointer = dict;
             return true;
         }
@@ -374,7 +390,7 @@ bool gf_set_load(struct gf_loader *loader, struct gf_value *ret_value)
         good = load_ints(loader, &value);
     else if (encoding == GF_SET_PACKED)
         good = load_packed(loader, &value);
-    else if (encoding == GF_SET_TABLE)
+    else if ((encoding & ~(uint64_t)GF_ENCODING_GOES) == GF_SET_TABLE)
         good = load_table(loader, &value);
     if (good)
         *ret_value = value;
@@ -395,14 +411,14 @@ static void check_packed(const struct gf_object *object)
                             .size = bytes.size - GF_SET_PACKED_HEAD};
     valid = gf_packed_valid(run, &count);
     GF_ASSERT(valid);
-    GF_ASSERT(count == gf_set_count(object));
+    GF_ASSERT(count == gf_set_count(object, 0));
     GF_ASSERT(run_is_set(run, 0));
 }
 
 void gf_set_check(const struct gf_object *object)
 {
-    GF_ASSERT(gf_set_count(object) > 0);
-    switch ((enum gf_set_encoding)gf_object_encoding(object)) {
+    GF_ASSERT(gf_set_count(object, 0) > 0);
+    switch ((enum gf_set_encoding)(gf_object_encoding(object) & ~GF_ENCODING_GOES)) {
     case GF_SET_INTS:
         gf_ints_check(gf_object_bytes(object));
         return;

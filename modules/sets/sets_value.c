@@ -11,7 +11,7 @@
 
 static enum gf_set_encoding encoding_of(const struct gf_object *object)
 {
-    return (enum gf_set_encoding)gf_object_encoding(object);
+    return (enum gf_set_encoding)(gf_object_encoding(object) & ~GF_ENCODING_GOES);
 }
 
 static inline struct gf_ints ints_of(const struct gf_object *object)
@@ -22,6 +22,26 @@ static inline struct gf_ints ints_of(const struct gf_object *object)
 static struct gf_dict *dict_of(const struct gf_object *object)
 {
     return gf_object_pointer(object);
+}
+
+static bool entry_lives(const struct gf_dict_entry *entry, uint64_t now_ms)
+{
+    return GF_LIKELY(entry->expire_ms == 0) || entry->expire_ms > now_ms;
+}
+
+/* Whether some member may have expired. */
+static bool may_hide(const struct gf_dict *dict, uint64_t now_ms)
+{
+    return GF_UNLIKELY(dict->first_expire_ms <= now_ms);
+}
+
+static bool table_has(const struct gf_dict *dict, struct gf_bytes member, uint64_t now_ms)
+{
+    struct gf_dict_entry entry;
+
+    if (!may_hide(dict, now_ms))
+        return gf_dict_find(dict, member, NULL);
+    return gf_dict_find(dict, member, &entry) && entry_lives(&entry, now_ms);
 }
 
 static uint32_t packed_count(const char *data)
@@ -54,7 +74,7 @@ bool gf_set_find(struct gf_exec *x, struct gf_set *ret_set)
     return false;
 }
 
-uint64_t gf_set_count(const struct gf_object *object)
+uint64_t gf_set_count(const struct gf_object *object, uint64_t now_ms)
 {
     if (object == NULL)
         return 0;
@@ -64,7 +84,7 @@ uint64_t gf_set_count(const struct gf_object *object)
     case GF_SET_PACKED:
         return packed_count(gf_object_bytes(object).data);
     case GF_SET_TABLE:
-        return gf_dict_count(dict_of(object));
+        return gf_dict_count(dict_of(object)) - gf_dict_expired_count(dict_of(object), now_ms);
     }
     gf_panic(__FILE__, __LINE__, "a set has one of its encodings");
 }
@@ -77,7 +97,7 @@ static bool ints_have(const struct gf_object *object, int64_t number)
     return gf_ints_find(&ints, number, &index);
 }
 
-bool gf_set_has(const struct gf_object *object, struct gf_bytes member)
+bool gf_set_has(const struct gf_object *object, struct gf_bytes member, uint64_t now_ms)
 {
     struct gf_packed_draft draft;
     int64_t number;
@@ -91,12 +111,13 @@ bool gf_set_has(const struct gf_object *object, struct gf_bytes member)
         gf_packed_draft(member, &draft);
         return gf_packed_find(packed_run(object), &draft, 1) != NULL;
     case GF_SET_TABLE:
-        return gf_dict_find(dict_of(object), member, NULL);
+        return table_has(dict_of(object), member, now_ms);
     }
     gf_panic(__FILE__, __LINE__, "a set has one of its encodings");
 }
 
-bool gf_set_has_view(const struct gf_object *object, const struct gf_packed_view *member)
+bool gf_set_has_view(const struct gf_object *object, const struct gf_packed_view *member,
+                     uint64_t now_ms)
 {
     struct gf_packed_draft draft;
     char text[GF_PACKED_TEXT_MAX];
@@ -110,12 +131,12 @@ bool gf_set_has_view(const struct gf_object *object, const struct gf_packed_view
         draft = gf_packed_draft_of(member);
         return gf_packed_find(packed_run(object), &draft, 1) != NULL;
     case GF_SET_TABLE:
-        return gf_dict_find(dict_of(object), gf_packed_text(member, text), NULL);
+        return table_has(dict_of(object), gf_packed_text(member, text), now_ms);
     }
     gf_panic(__FILE__, __LINE__, "a set has one of its encodings");
 }
 
-void gf_set_walk_init(struct gf_set_walk *walk, const struct gf_object *object)
+void gf_set_walk_init(struct gf_set_walk *walk, const struct gf_object *object, uint64_t now_ms)
 {
     walk->encoding = object ? encoding_of(object) : GF_SET_PACKED;
     walk->at = NULL;
@@ -133,6 +154,7 @@ void gf_set_walk_init(struct gf_set_walk *walk, const struct gf_object *object)
         break;
     case GF_SET_TABLE:
         gf_dict_walk_init(&walk->dict, dict_of(object));
+        walk->now_ms = now_ms;
         break;
     }
 }
@@ -153,18 +175,20 @@ bool gf_set_walk_next(struct gf_set_walk *walk, struct gf_packed_view *ret_membe
         walk->at = gf_packed_read(walk->at, ret_member);
         return true;
     case GF_SET_TABLE:
-        if (!gf_dict_walk_next(&walk->dict, &entry))
-            return false;
+        do {
+            if (!gf_dict_walk_next(&walk->dict, &entry))
+                return false;
+        } while (!entry_lives(&entry, walk->now_ms));
         *ret_member = entry.key;
         return true;
     }
     gf_panic(__FILE__, __LINE__, "a set has one of its encodings");
 }
 
-void gf_set_random(const struct gf_object *object, uint64_t *seed,
+void gf_set_random(const struct gf_object *object, uint64_t now_ms, uint64_t *seed,
                    struct gf_packed_view *ret_member)
 {
-    uint64_t count = gf_set_count(object);
+    uint64_t count = gf_set_count(object, 0);
     struct gf_dict_entry entry;
     struct gf_ints ints;
 
@@ -181,7 +205,9 @@ void gf_set_random(const struct gf_object *object, uint64_t *seed,
             ret_member);
         return;
     case GF_SET_TABLE:
-        gf_dict_random(dict_of(object), seed, &entry);
+        do {
+            gf_dict_random(dict_of(object), seed, &entry);
+        } while (!entry_lives(&entry, now_ms));
         *ret_member = entry.key;
         return;
     }
@@ -234,14 +260,14 @@ static bool set_put_dict(struct gf_exec *x, struct gf_set *set, struct gf_dict *
     return false;
 }
 
-static bool set_become_table(struct gf_exec *x, struct gf_set *set)
+bool gf_set_become_table(struct gf_exec *x, struct gf_set *set)
 {
     struct gf_dict *dict = dict_create(&set->place);
     struct gf_packed_view member;
     struct gf_set_walk walk;
     char text[GF_PACKED_TEXT_MAX];
 
-    gf_set_walk_init(&walk, set->object);
+    gf_set_walk_init(&walk, set->object, 0);
     while (gf_set_walk_next(&walk, &member)) {
         if (gf_dict_put(dict, gf_packed_text(&member, text), NULL, NULL) == GF_DICT_NO_MEMORY) {
             dict_destroy(dict);
@@ -294,9 +320,9 @@ bool gf_set_expect(struct gf_exec *x, struct gf_set *set, uint64_t count)
         return true;
     switch (encoding_of(set->object)) {
     case GF_SET_INTS:
-        return count <= limits->set_max_intset_entries || set_become_table(x, set);
+        return count <= limits->set_max_intset_entries || gf_set_become_table(x, set);
     case GF_SET_PACKED:
-        return count <= packed_entries_max(limits) || set_become_table(x, set);
+        return count <= packed_entries_max(limits) || gf_set_become_table(x, set);
     case GF_SET_TABLE:
         return true;
     }
@@ -308,13 +334,18 @@ static enum gf_set_added added_if(bool done)
     return done ? GF_SET_ADDED : GF_SET_NO_MEMORY;
 }
 
-static enum gf_set_added add_to_table(struct gf_set *set, struct gf_bytes member)
+static enum gf_set_added add_to_table(const struct gf_exec *x, struct gf_set *set,
+                                      struct gf_bytes member)
 {
-    switch (gf_dict_put(dict_of(set->object), member, NULL, NULL)) {
+    struct gf_dict *dict = dict_of(set->object);
+
+    switch (gf_dict_put(dict, member, NULL, NULL)) {
     case GF_DICT_ADDED:
         return GF_SET_ADDED;
     case GF_DICT_CHANGED:
-        return GF_SET_PRESENT;
+        if (!may_hide(dict, x->now_ms) || table_has(dict, member, x->now_ms))
+            return GF_SET_PRESENT;
+        return added_if(gf_dict_set_expire(dict, member, 0));
     case GF_DICT_NO_MEMORY:
         return GF_SET_NO_MEMORY;
     }
@@ -343,7 +374,7 @@ add_first(struct gf_exec *x, struct gf_set *set, struct gf_bytes member, uint64_
             return GF_SET_NO_MEMORY;
         block = gf_block_of(set->place.keyspace, set->place.hash, set->object);
         if (!gf_packed_append(&block, &draft)) {
-            (void)gf_set_remove_empty(set);
+            (void)gf_set_remove_empty(set, x->now_ms);
             return GF_SET_NO_MEMORY;
         }
         packed_set_count(block.data, 1);
@@ -370,7 +401,7 @@ static enum gf_set_added add_to_packed(struct gf_exec *x, struct gf_set *set,
         return GF_SET_PRESENT;
     count = packed_count(gf_object_bytes(set->object).data);
     if (count >= packed_entries_max(x->limits) || member.size > x->limits->set_max_listpack_value)
-        return set_become_table(x, set) ? add_to_table(set, member) : GF_SET_NO_MEMORY;
+        return gf_set_become_table(x, set) ? add_to_table(x, set, member) : GF_SET_NO_MEMORY;
     block = gf_block_of(set->place.keyspace, set->place.hash, set->object);
     if (!gf_packed_append(&block, &draft))
         return GF_SET_NO_MEMORY;
@@ -395,7 +426,7 @@ static enum gf_set_added add_text_to_ints(struct gf_exec *x, struct gf_set *set,
         size_max = member.size;
     if (ints.count < packed_entries_max(limits) && size_max <= limits->set_max_listpack_value)
         return set_become_packed(x, set) ? add_to_packed(x, set, member) : GF_SET_NO_MEMORY;
-    return set_become_table(x, set) ? add_to_table(set, member) : GF_SET_NO_MEMORY;
+    return gf_set_become_table(x, set) ? add_to_table(x, set, member) : GF_SET_NO_MEMORY;
 }
 
 /* Not inlined either. */
@@ -410,7 +441,7 @@ add_to_ints(struct gf_exec *x, struct gf_set *set, struct gf_bytes member)
     if (ints_of(set->object).count >= x->limits->set_max_intset_entries) {
         if (ints_have(set->object, number))
             return GF_SET_PRESENT;
-        return set_become_table(x, set) ? add_to_table(set, member) : GF_SET_NO_MEMORY;
+        return gf_set_become_table(x, set) ? add_to_table(x, set, member) : GF_SET_NO_MEMORY;
     }
     block = gf_block_of(set->place.keyspace, set->place.hash, set->object);
     switch (gf_ints_add(&block, number)) {
@@ -437,7 +468,7 @@ enum gf_set_added gf_set_add(struct gf_exec *x, struct gf_set *set, struct gf_by
     case GF_SET_PACKED:
         return add_to_packed(x, set, member);
     case GF_SET_TABLE:
-        return add_to_table(set, member);
+        return add_to_table(x, set, member);
     }
     gf_panic(__FILE__, __LINE__, "a set has one of its encodings");
 }
@@ -476,7 +507,7 @@ static bool remove_from_packed(struct gf_set *set, struct gf_bytes member)
     return true;
 }
 
-bool gf_set_remove(struct gf_set *set, struct gf_bytes member)
+bool gf_set_remove(struct gf_set *set, struct gf_bytes member, uint64_t now_ms)
 {
     if (set->object == NULL)
         return false;
@@ -486,14 +517,19 @@ bool gf_set_remove(struct gf_set *set, struct gf_bytes member)
     case GF_SET_PACKED:
         return remove_from_packed(set, member);
     case GF_SET_TABLE:
+        if (may_hide(dict_of(set->object), now_ms) &&
+            !table_has(dict_of(set->object), member, now_ms))
+            return false;
         return gf_dict_remove(dict_of(set->object), member);
     }
     gf_panic(__FILE__, __LINE__, "a set has one of its encodings");
 }
 
-bool gf_set_remove_empty(struct gf_set *set)
+bool gf_set_remove_empty(struct gf_set *set, uint64_t now_ms)
 {
-    if (set->object == NULL || gf_set_count(set->object) > 0)
+    if (set->object == NULL ||
+        (gf_set_count(set->object, 0) > 0 &&
+         !(gf_object_goes(set->object) && gf_hash_gone(set->object, now_ms))))
         return false;
     gf_keyspace_remove(set->place.keyspace, set->place.hash, set->object);
     set->object = NULL;

@@ -284,6 +284,8 @@ static bool rest_draft(const struct gf_dict *dict, const struct gf_dict_draft *d
                        struct parts *parts)
 {
     parts->value_far = NULL;
+    if (GF_UNLIKELY(parts->expiring))
+        parts->expiry = gf_packed_draft_int(draft ? (int64_t)draft->expire_ms : 0);
     if (dict->kind == GF_DICT_KEYS)
         return true;
     parts->score = draft->score;
@@ -295,8 +297,6 @@ static bool rest_draft(const struct gf_dict *dict, const struct gf_dict_draft *d
         parts->value = gf_packed_draft_far(draft->far);
     else
         gf_packed_draft(draft->value, &parts->value);
-    if (parts->expiring)
-        parts->expiry = gf_packed_draft_int((int64_t)draft->expire_ms);
     return part_place(&parts->value, &parts->value_far);
 }
 
@@ -309,7 +309,7 @@ bool gf_dict_expiry_prepare(struct gf_dict *dict, uint32_t index, uint64_t expir
 {
     if (GF_LIKELY(expire_ms == 0))
         return true;
-    GF_ASSERT(dict->kind == GF_DICT_BYTES);
+    GF_ASSERT(dict->kind != GF_DICT_SCORES);
     GF_ASSERT(expire_ms <= INT64_MAX);
     return gf_dict_expiries_reserve(dict, index) &&
            gf_dict_bucket_make_expiring(dict, gf_dict_slot(dict, index));
@@ -464,7 +464,8 @@ bool gf_dict_set_expire(struct gf_dict *dict, struct gf_bytes key, uint64_t expi
     if (!gf_dict_expiry_prepare(dict, place.index, expire_ms))
         return false;
     gf_dict_locate(dict, &key_draft, &place);
-    at = gf_packed_skip((*place.bucket)->entries + place.offset, 2);
+    at = gf_packed_next((*place.bucket)->entries + place.offset);
+    at += gf_dict_value_size(dict, at);
     to = bucket_splice(place.bucket, (size_t)(at - (*place.bucket)->entries),
                        (size_t)(gf_packed_read(at, &old) - at), gf_packed_draft_size(&expiry));
     if (!to)

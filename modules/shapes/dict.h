@@ -22,7 +22,7 @@
  * Which bucket an entry is in, and where in it, depends on the calls that were made and on the hash
  * seed, on nothing else; save and load keep it.
  *
- * Entries of GF_DICT_BYTES can have an expiry. It is logical: nothing here hides an entry whose
+ * Entries without a score can have an expiry. It is logical: nothing here hides an entry whose
  * time has come; the caller compares `expire_ms`, or calls gf_dict_purge.
  */
 #pragma once
@@ -44,7 +44,7 @@ struct gf_tap;
 #define GF_DICT_NEAR_MAX 250 /* bytes of a key or value kept in a bucket */
 
 enum gf_dict_kind {
-    GF_DICT_KEYS,   /* sets: nothing behind the key         */
+    GF_DICT_KEYS,   /* sets: only maybe an expiry           */
     GF_DICT_BYTES,  /* hashes: a value, and maybe an expiry */
     GF_DICT_SCORES, /* sorted sets: a double                */
 };
@@ -106,13 +106,13 @@ enum gf_dict_put_result {
 struct gf_dict_draft {
     struct gf_bytes value;     /* GF_DICT_BYTES; copied; must not point into this dict */
     double score;              /* GF_DICT_SCORES */
-    uint64_t expire_ms;        /* GF_DICT_BYTES; 0 = never */
+    uint64_t expire_ms;        /* not GF_DICT_SCORES; 0 = never */
     struct gf_packed_far *far; /* instead of `value`, or NULL; the dict keeps it if all goes well */
 };
 
 /* gf_dict_put - add the entry, or change it.
  *
- * draft      NULL for GF_DICT_KEYS
+ * draft      NULL for GF_DICT_KEYS: a key that is there keeps its expiry then
  * ret_entry  may be NULL; what is there now (sorted sets share key.far)
  */
 enum gf_dict_put_result gf_dict_put(struct gf_dict *dict, struct gf_bytes key,
@@ -154,7 +154,7 @@ uint64_t gf_dict_scan(const struct gf_dict *dict, uint64_t cursor, uint64_t coun
  */
 void gf_dict_random(const struct gf_dict *dict, uint64_t *seed, struct gf_dict_entry *ret_entry);
 
-/* Expiries (GF_DICT_BYTES): */
+/* Expiries (not GF_DICT_SCORES): */
 
 /* gf_dict_set_expire - 0 = never. The key must be there. False when there is no memory. */
 bool gf_dict_set_expire(struct gf_dict *dict, struct gf_bytes key, uint64_t expire_ms);

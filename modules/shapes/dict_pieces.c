@@ -16,6 +16,7 @@ enum operation {
     OP_ADD,      /* entry             behind the others of the bucket */
     OP_CHANGE,   /* position, entry */
     OP_REMOVE,   /* position */
+    OP_EXPIRE,   /* position, time    only in a set, whose entries are saved without one */
     OPERATIONS = 8,
 };
 
@@ -53,6 +54,14 @@ static void operation_save(const struct gf_tap *tap, struct gf_saver *saver,
     gf_save_u64(saver, (tap->cursor[BUCKETS] - 1 - index) * OPERATIONS + operation);
 }
 
+static void expiry_save(const struct gf_dict *dict, struct gf_saver *saver, uint32_t index,
+                        uint64_t position, uint64_t expire_ms)
+{
+    operation_save(dict->tap, saver, OP_EXPIRE, index);
+    gf_save_u64(saver, position);
+    gf_save_u64(saver, expire_ms);
+}
+
 /* ---- patches --------------------------------------------------------------------------------- */
 
 /* The entry at this place changes. Returns whether the draft has it, and the dict still a tap. */
@@ -82,10 +91,14 @@ static void entry_patch(const struct gf_dict *dict, enum operation operation, ui
     saver = gf_tap_patch(dict->tap, entry.key.size + entry.value.size);
     if (!saver)
         return;
-    operation_save(dict->tap, saver, operation, index);
-    if (operation == OP_CHANGE)
-        gf_save_u64(saver, position);
-    gf_dict_entry_save(dict, &entry, dict->kind == GF_DICT_BYTES, saver);
+    if (dict->kind != GF_DICT_KEYS || operation == OP_ADD) {
+        operation_save(dict->tap, saver, operation, index);
+        if (operation == OP_CHANGE)
+            gf_save_u64(saver, position);
+        gf_dict_entry_save(dict, &entry, dict->kind == GF_DICT_BYTES, saver);
+    }
+    if (dict->kind == GF_DICT_KEYS && (operation == OP_CHANGE || entry.expire_ms != 0))
+        expiry_save(dict, saver, index, position, entry.expire_ms);
 }
 
 void gf_dict_tell_added(const struct gf_dict *dict, uint32_t index)
@@ -185,6 +198,8 @@ static bool bucket_save(const struct gf_dict *dict, struct gf_tap *tap, struct g
         at = gf_dict_entry_read(dict, bucket->expiring, at, &entry);
         if (gf_chain_size(saver->chain) >= end || !entry_save(dict, &entry, saver, end))
             return false;
+        if (dict->kind == GF_DICT_KEYS && entry.expire_ms != 0)
+            expiry_save(dict, saver, index, tap->cursor[ENTRIES], entry.expire_ms);
     }
     return true;
 }
@@ -237,6 +252,19 @@ static bool entry_change(struct gf_dict *dict, uint32_t index, struct gf_loader 
     return gf_dict_change_at(dict, &place, &draft);
 }
 
+static bool entry_expire(struct gf_dict *dict, uint32_t index, struct gf_loader *loader)
+{
+    uint64_t position = gf_load_u64(loader);
+    struct gf_dict_draft draft = {.expire_ms = gf_load_u64(loader)};
+    struct gf_dict_place place;
+
+    if (dict->kind != GF_DICT_KEYS || position >= gf_dict_bucket_count(dict, index) ||
+        draft.expire_ms > INT64_MAX || !gf_dict_expiry_prepare(dict, index, draft.expire_ms))
+        return false;
+    place = place_at(dict, index, position);
+    return gf_dict_change_at(dict, &place, &draft);
+}
+
 static bool entry_remove(struct gf_dict *dict, uint32_t index, uint64_t position)
 {
     struct gf_dict_place place;
@@ -267,6 +295,8 @@ bool gf_dict_load_operation(struct gf_value *draft, uint64_t number, struct gf_l
         return entry_add(dict, index, loader);
     if (number % OPERATIONS == OP_CHANGE)
         return entry_change(dict, index, loader);
+    if (number % OPERATIONS == OP_EXPIRE)
+        return entry_expire(dict, index, loader);
     return number % OPERATIONS == OP_REMOVE && entry_remove(dict, index, gf_load_u64(loader));
 }
 

@@ -283,7 +283,7 @@ static bool bucket_load(struct gf_dict *dict, uint32_t index, struct gf_loader *
     bool expiring = meta & 1;
 
     if (!gf_loader_ok(loader) || meta / 2 > GF_DICT_BUCKET_COUNT_MAX ||
-        (expiring && (dict->kind != GF_DICT_BYTES || meta == 1)))
+        (expiring && (dict->kind == GF_DICT_SCORES || meta == 1)))
         return false;
     for (uint64_t i = 0; i < meta / 2; i++) {
         if (!entry_load(dict, expiring, loader))
@@ -351,7 +351,7 @@ static void bucket_check(const struct gf_dict *dict, const struct gf_dict_bucket
 
     GF_ASSERT(bucket->count > 0);
     GF_ASSERT(bucket->count <= dict->largest);
-    GF_ASSERT(!bucket->expiring || dict->kind == GF_DICT_BYTES);
+    GF_ASSERT(!bucket->expiring || dict->kind != GF_DICT_SCORES);
     GF_ASSERT(sizeof(*bucket) + bucket->size <= gf_alloc_size(bucket));
     for (uint32_t i = 0; i < bucket->count; i++) {
         entry_check(dict, at, index);

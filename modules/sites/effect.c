@@ -92,6 +92,13 @@ static void list_fields(struct listing *listing)
     words_list(listing, GF_SITE_HASH, at + 2, gf_site_word_number(listing->write, at + 1, 0));
 }
 
+static void list_members(struct listing *listing)
+{
+    uint32_t at = gf_site_word_find(listing->write, 2, "MEMBERS");
+
+    words_list(listing, GF_SITE_SET, at + 2, gf_site_word_number(listing->write, at + 1, 0));
+}
+
 /* ZADD and GEOADD: options, then groups of words that end with a member. */
 static void list_scored(struct listing *listing)
 {
@@ -126,10 +133,10 @@ static void list_spop(struct listing *listing)
     if (gf_site_kind_of(set) != GF_SITE_SET)
         return;
     if (gf_site_word_number(listing->write, 2, 1) == 1) {
-        gf_set_random(set, &seed, &member);
+        gf_set_random(set, 0, &seed, &member);
         gf_site_put_id(listing->ids, GF_SITE_SET, gf_packed_text(&member, text));
-    } else if (gf_set_count(set) <= GF_SITE_POP_MEMBERS_MAX ||
-               gf_site_word_number(listing->write, 2, 1) >= (int64_t)gf_set_count(set)) {
+    } else if (gf_set_count(set, 0) <= GF_SITE_POP_MEMBERS_MAX ||
+               gf_site_word_number(listing->write, 2, 1) >= (int64_t)gf_set_count(set, 0)) {
         (void)gf_site_scan(set, 0, UINT32_MAX, listing->ids);
     }
 }
@@ -321,6 +328,7 @@ static const struct verb verbs[] = {
     {.name = "PFDEBUG", .effect = GF_SITE_EDITS},
     {.name = "PFMERGE", .effect = GF_SITE_EDITS},
     {.name = "SADD", .effect = GF_SITE_WRITES, NAMES(SET, 2, 1)},
+    {.name = "SADDEX", .effect = GF_SITE_WRITES, .list = list_members, .step = 1},
     {.name = "SETBIT", .effect = GF_SITE_EDITS},
     {.name = "SETRANGE", .effect = GF_SITE_EDITS},
     {.name = "SMOVE", .effect = GF_SITE_WRITES, NAMES(SET, 3, 1)},

@@ -6,6 +6,7 @@
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/stub.h"
 #include "modules/lists/lists.h"
+#include "modules/sets/sets.h"
 #include "modules/sites/effect.h"
 #include "modules/sites/hint.h"
 #include "modules/sites/marks.h"
@@ -16,6 +17,7 @@
 #define STREAM "two sites cannot merge a stream"
 #define TREE "two sites cannot merge a tree with revisions"
 #define FIELDS "two sites cannot merge hash fields that expire"
+#define MEMBERS "two sites cannot merge set members that expire"
 #define FLUSH "two sites cannot merge a flush or swap of a database: unlink them first"
 #define CHUNKS "two sites cannot merge a Bloom filter that is loaded in chunks: use RESTORE"
 #define CUCKOO "two sites cannot merge a cuckoo filter that is loaded in chunks: use RESTORE"
@@ -75,6 +77,8 @@ const char *gf_site_value_refusal(const struct gf_keyspace *keyspace,
 
     if (type == GF_TYPE_HASH && gf_object_goes(object))
         return FIELDS;
+    if (type == GF_TYPE_SET && gf_object_goes(object))
+        return MEMBERS;
     return type_refusal(type, gf_site_type_goes_whole(type) ? value_size(keyspace, object) : 0);
 }
 
@@ -116,6 +120,8 @@ static const char *check_restore(struct gf_site_key *key, const struct gf_site_w
     /* DUMP never gives a hash in this format, and only loading it would tell its expiries. */
     if (payload.data[0] == GF_TYPE_HASH)
         return FIELDS;
+    if (gf_set_payload_expires(payload))
+        return MEMBERS;
     return type_refusal((uint8_t)payload.data[0], payload.size);
 }
 
@@ -300,6 +306,19 @@ static const char *check_fields(struct gf_site_key *key, const struct gf_site_wr
 
     (void)key;
     return expires ? FIELDS : NULL;
+}
+
+static const char *check_members(struct gf_site_key *key, const struct gf_site_write *write)
+{
+    (void)key;
+    return gf_set_words_expire(write->words, write->count) ? MEMBERS : NULL;
+}
+
+/* A member of this name counts, too. */
+static bool saddex_has_condition(const struct gf_site_write *write)
+{
+    return gf_site_word_find(write, 2, "MNX") < write->count ||
+           gf_site_word_find(write, 2, "MXX") < write->count;
 }
 
 static bool hsetex_has_condition(const struct gf_site_write *write)
@@ -494,9 +513,14 @@ static const struct rule rules[] = {
     {.name = "RESTORE-ASKING", .check = check_restore},
     {.name = "RPOP", .race = POP},
     {.name = "RPOPLPUSH", .race = POP},
+    {.name = "SADDEX", .race = CONDITION, .races = saddex_has_condition, .check = check_members},
     {.name = "SET", .race = CONDITION, .races = set_has_condition, .also_races = set_has_xx},
     {.name = "SETNX", .race = CONDITION},
+    {.name = "SEXPIRE", .refusal = MEMBERS},
+    {.name = "SEXPIREAT", .refusal = MEMBERS},
     {.name = "SMOVE", .race = POP, .also_races = always},
+    {.name = "SPEXPIRE", .refusal = MEMBERS},
+    {.name = "SPEXPIREAT", .refusal = MEMBERS},
     {.name = "SPOP", .race = POP, .check = check_spop},
     {.name = "SWAPDB", .refusal = FLUSH},
     {.name = "TOPK.RESERVE", .check = check_sketch},

@@ -66,7 +66,7 @@ uint64_t gf_site_count(const struct gf_object *object)
     struct gf_hash_packed packed;
 
     if (kind == GF_SITE_SET)
-        return gf_set_count(object);
+        return gf_set_count(object, 0);
     if (kind == GF_SITE_ZSET)
         return gf_zset_count_of(object);
     if (kind != GF_SITE_HASH)
@@ -119,7 +119,7 @@ bool gf_site_get(struct gf_site_key *key, const struct gf_object *object, struct
             return false;
         *ret_value = (struct gf_bytes){.data = text, .size = gf_double_format(text, score)};
     }
-    return kind != GF_SITE_SET || gf_set_has(object, name);
+    return kind != GF_SITE_SET || gf_set_has(object, name, 0);
 }
 
 struct scan {
@@ -148,7 +148,7 @@ static void scan_small(struct scan *scan, const struct gf_object *object)
     } else if (scan->kind == GF_SITE_SET) {
         struct gf_set_walk walk;
 
-        gf_set_walk_init(&walk, object);
+        gf_set_walk_init(&walk, object, 0);
         while (gf_set_walk_next(&walk, &entry.key))
             scan_visit(scan, &entry);
     } else {

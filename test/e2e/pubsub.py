@@ -187,7 +187,9 @@ class Notifications(PubSubCase):
                 ("HSETEX h EX 999 FIELDS 1 x 1", "hset|1:x", "hexpire|1:x"), ("HEXPIRE h 0 FIELDS 1 x", "hdel|1:x"),
                 ("HSETEX h PXAT 1 FIELDS 1 q 1", "hset|1:q", "hdel|1:q"), ("HSETNX h a 1",), ("HSETNX h y 1", "hset|1:y"),
                 ("HINCRBY h a 1", "hincrby|1:a"), ("HINCRBYFLOAT h a 1", "hincrbyfloat|1:a"),
-                ("HPEXPIRE h 1 FIELDS 1 7", "hexpire|1:7", "hexpired|1:7")]:
+                ("HPEXPIRE h 1 FIELDS 1 7", "hexpire|1:7", "hexpired|1:7"), ("SADD s a",),
+                ("SADDEX s EX 999 MEMBERS 2 a b", "sadd|1:b", "sexpire|1:a,1:b"), ("SPERSIST s MEMBERS 2 a z", "spersist|1:a"),
+                ("SEXPIRE s 0 MEMBERS 1 a", "srem|1:a"), ("SPEXPIRE s 1 MEMBERS 1 b", "sexpire|1:b", "sexpired|1:b")]:
             client.call(*line.split())
             self.assertEqual([hear().split()[1] for _ in messages], messages, line)
 

@@ -47,6 +47,21 @@ class Hold(Case):
     def test_in_a_spread_cluster(self):
         self.check(self.enterContext(Spread(partitions=4, start=False)))
 
+    def test_new_writes_wait_for_the_version(self):
+        with start_server() as server, server.client() as client:
+            client.call("SADDEX", "s", "EX", 9999, "MEMBERS", 1, "a")
+            payload = client.call("DUMP", "s").value
+        lines = ["ZPOPDUE 1 a", "BZPOPDUE 1 1 a", "ZMOVEDUE a b LEFT", "BZMOVEDUE a b LEFT 1", "LMOVEM a b LEFT LEFT",
+                 "BLMOVEM a b LEFT LEFT 1", "ZMOVE a b MIN", "BZMOVE a b MIN 1", "ZMOVEMEMBER a b MEMBERS 1 m",
+                 "XREADGROUP GROUP g c MAXSIZE 1 STREAMS x >", "CONFIG SET notify-keyspace-events Sh", "SADDEX a MEMBERS 1 m",
+                 "SPERSIST a MEMBERS 1 m", *(f"S{it} a 1 MEMBERS 1 m" for it in ("EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT"))]
+        with start_server(*HOLD) as server, server.client() as client:
+            for words in *map(str.split, lines), ["RESTORE", "s", 0, payload]:
+                self.assertIn(b"version", client.call(*words).value, words)
+            client.call("XGROUP", "CREATE", "MAXSIZE", "MAXCOUNT", 0, "MKSTREAM")
+            for line in "XREADGROUP GROUP MAXCOUNT c STREAMS MAXSIZE >", "CONFIG SET notify-keyspace-events KEA", "SUNIONCARD 1 a":
+                self.assertFalse(client.call(*line.split()).is_error(), line)
+
     def test_a_version_that_it_cannot_keep_to_is_refused(self):
         node = self.enterContext(Cluster(start=False))[0]
         node.start("--cluster-hold-version", OLDEST - 1)

@@ -35,6 +35,7 @@ SAMPLES = {
     "hyperloglog": ["PFADD @ a b"],
     "string": ["SET @ 10 PXAT 4500000000000"],
     "single": ["SADD @ a"],
+    "timed": ["SADD @ a b", "SPEXPIREAT @ 4500000000000 MEMBERS 1 b"],
     "json": ['JSON.SET @ $ {"a":[1,2],"n":2,"s":"x","t":true}'],
     "bloom": ["BF.ADD @ a"],
     "cuckoo": ["CF.INSERT @ ITEMS a a c", "CF.DEL @ c"],
@@ -92,6 +93,9 @@ zmovedue @sortedset @list LEFT COUNT 2; bzmovedue @sortedset @list RIGHT 0
 lmovem @list @list LEFT LEFT COUNT 3 OBO; blmovem @list @missing RIGHT LEFT 0 EXACTLY 2 BULK
 zmove @sortedset @missing BYSCORE 1 2; bzmove @sortedset @sortedset MAX 0; zmovemember @sortedset @missing NX MEMBERS 2 a z
 sunioncard 2 @set @single; sdiffcard 2 @set @single
+saddex @timed PXAT 4500000000001 MEMBERS 2 a c; spersist @timed MEMBERS 1 b; sexpire @set 9999 MEMBERS 1 a
+spexpire @timed 9999999 MEMBERS 1 a; sexpireat @set 4500000000 MEMBERS 1 a; spexpireat @timed 1 MEMBERS 1 b
+sttl @timed MEMBERS 1 a; spttl @timed MEMBERS 1 a; sexpiretime @timed MEMBERS 2 a b; spexpiretime @timed MEMBERS 1 b
 sort @list BY @string* GET @string* STORE @missing; sort_ro @list BY @string* GET @string*
 mget @string @missing @list @string; exists @string @missing @list; touch @string @missing @list
 """

@@ -32,6 +32,8 @@ def is_left_out(plan, template):
             or (plan.follower or plan.source) and re.search(r"JSON\.|BF\.|FT\.SUG|\bTS\.", template)
             or (plan.follower or plan.source) and re.search("@[CDFKv]", template)   # sketches and vector sets
             or plan.follower and template.startswith("AR")   # they need export-rdb-version 14
+            or (plan.follower or plan.source) and re.search("SPEXPIRE|SADDEX", template)   # no RDB form
+            or plan.source and re.search("DUE|MOVEM|ZMOVE|SUNIONCARD|MAXSIZE", template)   # newer than Redis 8.8
             or plan.source and re.search("XREADGROUP.* 0$", template)   # Redis tells no replica
             or (plan.source or not plan.has_log) and "REV." in template)
 

@@ -9,11 +9,14 @@ from run import brief
 
 GONE = {"del", "rename_from", "move_from", "expired", "evicted"}
 FIELD_DUMPS = range(22, 26)   # the first byte, for a hash with expiring fields
+MEMBER_DUMP = "\x02\x0a"      # the first two, for a set with expiring members, or one with ten members
 POSTPONED_MS = 10 ** 12
 REMOVE_DUE = """for _, field in ipairs(redis.call('HKEYS', KEYS[1])) do
     local deadline = redis.call('HPEXPIRETIME', KEYS[1], 'FIELDS', 1, field)[1]
     if deadline > 0 and deadline <= tonumber(ARGV[1]) then redis.call('HDEL', KEYS[1], field) end
 end"""
+REMOVE_DUE_MEMBERS = (REMOVE_DUE.replace("HKEYS", "SMEMBERS").replace("HPEXPIRETIME", "SPEXPIRETIME")
+                      .replace("FIELDS", "MEMBERS").replace("HDEL", "SREM"))
 
 
 def begin(layout):
@@ -41,8 +44,8 @@ def words_of(command):
 
 def postponed(words, time_ms):
     """The command, with the deadline of its fields so much later that no clock reaches it."""
-    at = 2 if words[0] in ("HSETEX", "HGETEX") else 0
-    if words[at] not in ("HPEXPIRE", "HPEXPIREAT", "PX", "PXAT"):
+    at = 2 if words[0] in ("HSETEX", "HGETEX", "SADDEX") else 0
+    if words[at] not in ("HPEXPIRE", "HPEXPIREAT", "SPEXPIRE", "SPEXPIREAT", "PX", "PXAT"):
         return words
     words, number = list(words), 3 if at else 2
     words[number] = int(words[number]) + POSTPONED_MS
@@ -90,12 +93,13 @@ class Copy:
             requests = [*self._remove(key), ["JSON.SET", key, "$", entry["json"]]]
         elif "dump" in entry:
             requests = [*self._remove(key), ["RESTORE", key, 0, entry["dump"]]]
-            if ord(entry["dump"][0]) in FIELD_DUMPS:
+            if ord(entry["dump"][0]) in FIELD_DUMPS or entry["dump"].startswith(MEMBER_DUMP):
                 self.unsure.add(key)
         elif "command" in entry:
             requests = self._command(key, postponed(words_of(entry["command"]), int(entry["time"])))
-        elif entry["event"] == "hexpired":
-            requests = self._command(key, ["EVAL", REMOVE_DUE, 1, key, int(entry["time"]) + POSTPONED_MS])
+        elif entry["event"] in ("hexpired", "sexpired"):
+            script = REMOVE_DUE if entry["event"] == "hexpired" else REMOVE_DUE_MEMBERS
+            requests = self._command(key, ["EVAL", script, 1, key, int(entry["time"]) + POSTPONED_MS])
         elif "large" in entry:
             self.unsure.add(key)
         self.deadlines[key] = int(entry.get("expires", -1))

@@ -24,6 +24,8 @@ SORT @l ALPHA LIMIT 0 5 GET %g STORE @l; ?SORT @e BY %g ALPHA
 SADD @e %m %v; SADD @e %M; SREM @e %m; ?SPOP @e _/2/300; SMOVE @e @e %m
 SUNIONSTORE/SINTERSTORE/SDIFFSTORE @e @e @e; SCARD @e; ?SINTER/SDIFF @e @e; SINTERCARD 2 @e @e
 SMISMEMBER @e %m %m; SUNIONCARD/SDIFFCARD 2 @e @e
+?SPEXPIRE @e %t _/NX/LT MEMBERS 2 %m %m; SPEXPIREAT @e %T MEMBERS 1 %m; SPERSIST/SPEXPIRETIME @e MEMBERS 1 %m
+?SADDEX @e PX %t MEMBERS 1 %m; SADDEX @e _/MNX/MXX KEEPTTL MEMBERS 1 %m
 
 HSET @h %m %v; HSET @h %M; HSET @h n %i tag %m; HSET @h n %i tag %m text %m vec %V; HINCRBY @h n %i
 HDEL @h %f; HMGET @h n tag %m; ?HPEXPIRE @h %t _/NX/LT FIELDS 2 %f %f; HPEXPIREAT @h %T FIELDS 1 %f

@@ -8,6 +8,7 @@
 #include "modules/keyspace/payload.h"
 #include "modules/registry.h"
 #include "modules/row.h"
+#include "modules/sets/sets.h"
 #include "modules/streams/streams.h"
 #include "shards/worker.h"
 
@@ -42,6 +43,11 @@ static bool has_subkey_channels(const struct gf_bytes *words, uint32_t count)
             return gf_text_has_any(words[i + 1], GF_BYTES("STIV"));
     }
     return false;
+}
+
+static bool has_expiring_set(const struct gf_bytes *words, uint32_t count)
+{
+    return count > 3 && gf_set_payload_expires(words[3]);
 }
 
 /* A row can go once `oldest` has reached it. */
@@ -85,6 +91,14 @@ static const struct gf_novelty novelties[] = {
     {.name = "zmovemember", .version = 4},
     {.name = "xreadgroup", .version = 4, .applies = gf_streams_read_has_caps},
     {.name = "config|set", .version = 4, .applies = has_subkey_channels},
+    {.name = "saddex", .version = 4},
+    {.name = "sexpire", .version = 4},
+    {.name = "spexpire", .version = 4},
+    {.name = "sexpireat", .version = 4},
+    {.name = "spexpireat", .version = 4},
+    {.name = "spersist", .version = 4},
+    {.name = "restore", .version = 4, .applies = has_expiring_set},
+    {.name = "restore-asking", .version = 4, .applies = has_expiring_set},
     {0},
 };
 

@@ -78,7 +78,8 @@ static bool has_relative_time(const struct gf_exec *x)
  * notice that, so the log must have it. */
 static bool may_free_fields(const struct gf_exec *x)
 {
-    const struct gf_object *object = is_in_group(x->command, "hash") ? first_object(x) : NULL;
+    const struct gf_object *object =
+        is_in_group(x->command, "hash") || is_in_group(x->command, "set") ? first_object(x) : NULL;
 
     return object && gf_object_goes(object);
 }

@@ -141,7 +141,7 @@ static bool change_queue(struct gf_move_sink *sink, struct gf_move_notes *notes,
     struct gf_exec *x = event->x;
 
     if (!x)
-        return event->classes == (GF_EVENT_CHANGED | GF_EVENT_HASH) &&
+        return (event->classes & (GF_EVENT_HASH | GF_EVENT_SET)) &&
                purge_queue(sink->worker, notes, note, event->db);
     if (!x->command || !(event->classes & GF_EVENT_CHANGED) || gf_exec_is_inexact(x))
         return false;

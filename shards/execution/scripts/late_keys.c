@@ -48,7 +48,7 @@ static bool fields_backdate(const struct gf_hold *hold, const struct late_key *k
     struct gf_purge purge = {
         .keyspace = keyspace, .hash = key->hash, .object = object, .now_ms = key->since_ms};
 
-    if (!object || gf_object_type(object) != GF_TYPE_HASH || !gf_object_goes(object))
+    if (!object || gf_type_is_plugin(gf_object_type(object)) || !gf_object_goes(object))
         return false;
     purge.object = gf_stub_load_due(keyspace, key->hash, object, key->since_ms);
     if (!purge.object)

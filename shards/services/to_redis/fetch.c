@@ -73,7 +73,9 @@ static void value_hand_over(struct gf_outflow_fetch *fetch, struct gf_fetched *f
 
     if (!gf_rdb_payload_open(reader, fetched->payload, &outflow->pace)) {
         gf_outflow_bar(outflow);
-        key_refuse(outflow, fetched, "has a value that Redis cannot hold, such as a module's");
+        key_refuse(
+            outflow, fetched,
+            "has a value that Redis cannot hold, such as a module's, or members that expire");
         return;
     }
     if (gf_stream_rdb_has_marks(reader))

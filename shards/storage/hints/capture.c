@@ -5,6 +5,7 @@
 
 #include "core/text.h"
 #include "modules/registry.h"
+#include "modules/subkeys.h"
 #include "shards/base/partitions/keys.h"
 #include "shards/storage/hints/departure.h"
 #include "shards/storage/hints/feed_hint.h"
@@ -218,8 +219,7 @@ static bool feeds_tell(struct gf_capture *capture, struct gf_key_edit *edit,
 
     change->alive_ms = capture->cause.now_ms;
     change->is_bare |= change->class == GF_EVENT_EXPIRED || gf_bytes_is(change->event, "expire") ||
-                       gf_bytes_is(change->event, "persist") ||
-                       gf_bytes_is(change->event, "hexpired");
+                       gf_bytes_is(change->event, "persist") || gf_event_is_purge(change->event);
     if (is_whole && gf_feed_hints_want_values(capture->cause.worker, feeds, change->class)) {
         if (is_xadd(x))
             gf_feed_words_write_xadd(&capture->said, x->args->words, x->args->count, edit);
@@ -229,8 +229,7 @@ static bool feeds_tell(struct gf_capture *capture, struct gf_key_edit *edit,
     }
     detail = gf_feed_hints_add(edit, feeds, change);
     /* A write without effect is not logged, though it has freed fields. */
-    if (!x->changed && (feeds & GF_ALL_FEEDS) && x->command &&
-        gf_bytes_is(change->event, "hexpired"))
+    if (!x->changed && (feeds & GF_ALL_FEEDS) && x->command && gf_event_is_purge(change->event))
         gf_key_edit_log_expiry(edit);
     /* A rotation has two events, and one LMOVE makes both. */
     return detail == GF_FEED_DUMP ||

@@ -4,6 +4,7 @@
 #include "modules/keyspace/catch_up.h"
 #include "modules/keyspace/freed.h"
 #include "modules/keyspace/stub.h"
+#include "modules/subkeys.h"
 #include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/storage/hints/feed_hint.h"
@@ -230,9 +231,9 @@ void gf_departure_note_loss(struct gf_worker *worker, struct gf_bytes key)
 }
 
 /* The removal is logged, or a start or the next leader could tell of it again. */
-static void fields_note(struct gf_key_edit *edit, bool ended)
+static void fields_note(struct gf_key_edit *edit, struct gf_purge_event event, bool ended)
 {
-    event_note(edit, GF_EVENT_HASH, "hexpired");
+    event_note(edit, event.class, event.name);
     if (ended)
         event_note(edit, GF_EVENT_GENERIC, "del");
     gf_key_edit_log_expiry(edit);
@@ -254,16 +255,17 @@ static bool logs_fields(struct gf_worker *worker, struct gf_bytes key)
            (gf_hints_covering(worker, key) != 0 || log_has_room(worker));
 }
 
-void gf_departure_note_fields(struct gf_worker *worker, struct gf_bytes key, bool ended)
+void gf_departure_note_fields(struct gf_worker *worker, const struct gf_object *object, bool ended)
 {
+    struct gf_bytes key = gf_object_key(object);
     struct gf_key_edit edit;
 
     if (worker->hints->reaping) {
-        fields_note(worker->hints->reaping, ended);
+        fields_note(worker->hints->reaping, gf_purge_event_of(object), ended);
     } else if (logs_fields(worker, key)) {
         edit_begin(&edit, worker, key);
         edit.cause.now_ms = search_time_ms(edit.partition->databases[0]);
-        fields_note(&edit, ended);
+        fields_note(&edit, gf_purge_event_of(object), ended);
         gf_key_edit_deinit(&edit);
     }
 }

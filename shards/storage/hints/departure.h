@@ -24,7 +24,7 @@ void gf_departure_note(struct gf_worker *worker, const struct gf_object *object,
 void gf_departure_note_loss(struct gf_worker *worker, struct gf_bytes key);
 
 /* gf_departure_note_fields - some of its fields have expired; with `ended`, the last ones. */
-void gf_departure_note_fields(struct gf_worker *worker, struct gf_bytes key, bool ended);
+void gf_departure_note_fields(struct gf_worker *worker, const struct gf_object *object, bool ended);
 
 /* gf_departure_reap - removes the key if it has expired, or else some of its expired fields,
  * before a write replaces them. */

@@ -127,7 +127,7 @@ bool gf_gaps_filter_has(const struct gf_object *filter, uint64_t item)
 {
     char text[GF_I64_TEXT_MAX];
 
-    return gf_set_has(filter, gf_bytes_of_u64(text, item >> ITEM_SHIFT));
+    return gf_set_has(filter, gf_bytes_of_u64(text, item >> ITEM_SHIFT), 0);
 }
 
 static void filter_remove(const struct gf_key_edit *edit)
@@ -188,7 +188,7 @@ bool gf_gaps_are_full(const struct gf_worker *worker)
                                              : NULL;
 
         if (filter && gaps_load(worker, worker->partitions[id]).dropped_stamp != GF_STAMP_NEVER)
-            size += ITEM_SIZE * gf_set_count(filter);
+            size += ITEM_SIZE * gf_set_count(filter, 0);
     }
     return size > share / worker->server->cores_count;
 }

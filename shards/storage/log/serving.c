@@ -167,7 +167,8 @@ static bool announces_expiry(const struct gf_worker *worker)
 {
     return worker->settings.notify_keyspace_events[0] != '\0' &&
            !gf_source_clock_is_on(&worker->source_clock) &&
-           (worker->events.events.wanted & (GF_EVENT_EXPIRED | GF_EVENT_HASH | GF_EVENT_GENERIC));
+           (worker->events.events.wanted &
+            (GF_EVENT_EXPIRED | GF_EVENT_HASH | GF_EVENT_SET | GF_EVENT_GENERIC));
 }
 
 void gf_serving_begin(struct gf_worker *worker, uint16_t partition)

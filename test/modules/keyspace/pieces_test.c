@@ -410,6 +410,23 @@ Test(pieces, set_has_the_same_order_so_that_spop_chooses_alike)
     });
 }
 
+Test(pieces, members_of_a_set_keep_their_expiries)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("SADD k m# m# # n#", "SADDEX k EX 9# MEMBERS 2 m# @"),
+        .changes = COMMANDS("SADD k m#", "SPOP k ?", "SREM k m# m# # n# n#",
+                            "SPEXPIRE k # MEMBERS 4 m# m# # n#", "SPERSIST k MEMBERS 2 m# m#",
+                            "SADDEX k PX # MEMBERS 2 m# n#"),
+        .order = "SMEMBERS k",
+    });
+    script_run(&(struct script){
+        .fills = COMMANDS("SADDEX k EX 9# MEMBERS 1 &?", "SADD k m# m# m# m#"),
+        .changes = COMMANDS("SADD k m# m#", "SEXPIRE k 9# MEMBERS 2 &? m#", "SREM k &?"),
+        .is_long = true,
+        .order = "SMEMBERS k",
+    });
+}
+
 Test(pieces, sorted_set_is_what_it_was_at_the_last_piece)
 {
     script_run(&(struct script){

@@ -219,11 +219,11 @@ static void expect_model(void)
     struct gf_object *object = exec_find(&fixture, "s");
     char text[400];
 
-    cr_assert_eq(gf_set_count(object), model.count);
+    cr_assert_eq(gf_set_count(object, 0), model.count);
     if (object)
         gf_set_check(object);
     for (uint32_t i = 0; i < MODEL_MEMBERS; i++)
-        cr_assert_eq(gf_set_has(object, member_of(i, text)), model.has[i], "member %u", i);
+        cr_assert_eq(gf_set_has(object, member_of(i, text), 0), model.has[i], "member %u", i);
 }
 
 /* The forms differ in everything but what they mean. */

@@ -595,6 +595,14 @@ Test(sites, moved_members_merge_with_the_other_sites_writes)
     both_answer("ZSCORE l d", "$1\r\n8\r\n");
 }
 
+Test(sites, saddex_without_a_time_merges_as_sadd)
+{
+    given("SADD k a");
+    run(&b, "SADD k b");
+    run(&a, "SADDEX k MEMBERS 2 EX c");
+    both_answer("SCARD k", ":4\r\n");
+}
+
 Test(sites, nobody_takes_due_members)
 {
     static const char *const lines[] = {"ZPOPDUE 1 k", "BZPOPDUE 0 1 k", "ZMOVEDUE k l LEFT",
@@ -625,6 +633,7 @@ Test(sites, races_need_the_option)
         "ZMPOP 1 k MIN",
         "BLMOVE k l LEFT LEFT 0",
         "LMOVEM k l LEFT LEFT",
+        "SADDEX s MNX MEMBERS 1 a",
         "ZMOVE k l MIN",
         "BZMOVE k l MIN 0",
         "ZMOVEMEMBER k l MEMBERS 1 a",
@@ -673,6 +682,8 @@ Test(sites, what_cannot_be_merged_is_refused)
         {"HEXPIRE x 1 FIELDS 1 f", "fields that expire"},
         {"HSETEX x FIELDS 1 f v PX 5", "fields that expire"},
         {"HGETEX x EX 5 FIELDS 1 f", "fields that expire"},
+        {"SEXPIRE x 1 MEMBERS 1 a", "members that expire"},
+        {"SADDEX x MEMBERS 1 a PXAT 5", "members that expire"},
         {"RESTORE x 0 \25", "a stream"},
         {"BF.RESERVE x 0.01 1000000", "1 MiB"},
         {"BF.INSERT x CAPACITY 1000000 ITEMS a", "1 MiB"},
