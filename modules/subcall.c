@@ -5,6 +5,7 @@
 #include "core/error.h"
 #include "core/list.h"
 #include "core/text.h"
+#include "modules/keyspace/stub.h"
 #include "modules/place.h"
 #include "modules/registry.h"
 #include "protocol/reply_budget.h"
@@ -92,10 +93,26 @@ static bool any_size(struct gf_reply_budget *budget, size_t size)
     return true;
 }
 
+/* A read is no use of its key, as over nodes. The mark of NO-TOUCH would last through a pause. */
+static void read_run(struct gf_exec *x, const struct gf_command *command,
+                     const struct gf_place *place)
+{
+    const struct gf_object *before =
+        gf_keyspace_peek_key(place->keyspace, place->hash, place->key, x->now_ms);
+    uint32_t access = before ? before->access : 0;
+    struct gf_object *after;
+
+    command->run(x);
+    after = gf_keyspace_peek_key(place->keyspace, place->hash, place->key, x->now_ms);
+    if (after && after == before && !gf_object_is_stub(after))
+        after->access = access & ((1u << GF_OBJECT_ACCESS_BITS) - 1);
+}
+
 /* In `x` itself and under the outer row, because listeners know a command by those. */
 static void function_run(struct gf_exec *x, const struct subcall *call, struct gf_reply *reply)
 {
     const struct gf_exec outer = *x;
+    const struct gf_command *command = gf_registry_find(x->registry, call->words[0]);
     struct gf_place place = gf_place_of(x, x->db, call->words[1]);
     struct gf_args args;
 
@@ -106,7 +123,10 @@ static void function_run(struct gf_exec *x, const struct subcall *call, struct g
     x->key_hash = place.hash;
     x->wait = NULL;
     x->may_postpone &= call->kind == KIND_FETCH;
-    gf_registry_find(x->registry, call->words[0])->run(x);
+    if (call->kind == KIND_WRITE)
+        command->run(x);
+    else
+        read_run(x, command, &place);
     x->args = outer.args;
     x->reply = outer.reply;
     x->keyspace = outer.keyspace;
@@ -183,9 +203,19 @@ bool gf_subcall_fetch(struct gf_exec *x, const struct gf_bytes *words, uint32_t 
     return subcall_run(x, &(struct subcall){KIND_FETCH, words, count, answer});
 }
 
+/* Over nodes, a probe finds a wrong type first: a failed push would count as a second error. */
+static bool may_push(struct gf_exec *x, const struct gf_bytes *words)
+{
+    uint64_t length;
+
+    return !gf_subcall_is_remote(x) ||
+           !(gf_bytes_is(words[0], "LPUSH") || gf_bytes_is(words[0], "RPUSH")) ||
+           gf_subcall_count(x, GF_SUBCALL("LLEN", words[1]), &length);
+}
+
 bool gf_subcall_write(struct gf_exec *x, const struct gf_bytes *words, uint32_t count)
 {
-    return subcall_run(x, &(struct subcall){KIND_WRITE, words, count, NULL});
+    return may_push(x, words) && subcall_run(x, &(struct subcall){KIND_WRITE, words, count, NULL});
 }
 
 struct gf_bytes *gf_subcall_words(struct gf_exec *x, const char *name, struct gf_bytes key,
