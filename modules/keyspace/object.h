@@ -173,8 +173,7 @@ static inline struct gf_object_block gf_object_block(const struct gf_object *obj
     return block;
 }
 
-/* gf_object_bytes - the value of a type whose values are bytes, inside the object or (when long) in
- * a block of its own. */
+/* gf_object_bytes - a value that is bytes, inside the object or in a block of its own. */
 static inline __attribute__((always_inline)) struct gf_bytes
 gf_object_bytes(const struct gf_object *object)
 {
@@ -204,8 +203,7 @@ static inline void *gf_object_pointer(const struct gf_object *object)
     return pointer;
 }
 
-/* gf_object_memory - bytes the object occupies: its block and blocks behind it; of a structured
- * value only the pointer (the type's `memory` knows the rest). */
+/* gf_object_memory - bytes of its block and blocks behind it, without a structured value. */
 size_t gf_object_memory(const struct gf_object *object);
 
 /* Making objects; called by the keyspace only. */
@@ -235,8 +233,7 @@ void gf_object_destroy(struct gf_slab *slab, struct gf_object *object);
  * False when it does not fit or would waste too much; nothing has changed then. */
 bool gf_object_overwrite(struct gf_object *object, const struct gf_object_draft *draft);
 
-/* gf_object_with_expire - the same object with another expiry, 0 = none; it may move (the old one
- * is destroyed then). Access is kept. */
+/* gf_object_with_expire - the object with another expiry, 0 = none. It may move. Access is kept. */
 struct gf_object *gf_object_with_expire(struct gf_slab *slab, struct gf_object *object,
                                         uint64_t expire_ms);
 

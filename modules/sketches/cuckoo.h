@@ -50,7 +50,8 @@ bool gf_cuckoo_compact(struct gf_cuckoo *cuckoo, struct gf_pace *pace);
 /* gf_cuckoo_header - all but the fingerprints, for CF.SCANDUMP. The caller frees it. */
 struct gf_buf gf_cuckoo_header(const struct gf_cuckoo *cuckoo);
 
-/* gf_cuckoo_header_size - the size of the filter that a header describes; 0: these bytes are none. */
+/* gf_cuckoo_header_size - the size of the filter that a header describes; 0: these bytes are
+ * none. */
 uint64_t gf_cuckoo_header_size(struct gf_bytes bytes);
 
 /* gf_cuckoo_create_from_header - of a good header, with free slots only. NULL: no memory. */
