@@ -16,10 +16,11 @@
 #define VERSION_OBSERVER 6u /* the first with `observer` and `more_flags` */
 
 static const char *const groups[] = {
-    "generic",      "string",       "list",       "set",       "sorted-set",  "hash",    "pubsub",
-    "server",       "transactions", "connection", "scripting", "hyperloglog", "cluster", "geo",
-    "stream",       "bitmap",       "module",     "sentinel",  "json",        "search",  "bf",
-    "coordination", "cf",           "cms",        "topk",      "tdigest", "timeseries", "array",
+    "generic", "string",  "list",         "set",          "sorted-set", "hash",
+    "pubsub",  "server",  "transactions", "connection",   "scripting",  "hyperloglog",
+    "cluster", "geo",     "stream",       "bitmap",       "module",     "sentinel",
+    "json",    "search",  "bf",           "coordination", "cf",         "cms",
+    "topk",    "tdigest", "timeseries",   "array",
 };
 
 static bool group_is_known(const char *group)

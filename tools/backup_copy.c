@@ -27,11 +27,10 @@
 
 /* A Bloom filter needs none: it refuses a piece if its first one is lost. */
 static const char *const length_formats[GF_RDB_KIND_MODULE] = {
-    [GF_RDB_KIND_ARRAY] = "ARCOUNT %b",
-    [GF_RDB_KIND_LIST] = "LLEN %b",   [GF_RDB_KIND_SET] = "SCARD %b",
-    [GF_RDB_KIND_ZSET] = "ZCARD %b",  [GF_RDB_KIND_HASH] = "HLEN %b",
-    [GF_RDB_KIND_STREAM] = "XLEN %b", [GF_RDB_KIND_TRIE] = "FT.SUGLEN %b",
-    [GF_RDB_KIND_VSET] = "VCARD %b",
+    [GF_RDB_KIND_ARRAY] = "ARCOUNT %b",  [GF_RDB_KIND_LIST] = "LLEN %b",
+    [GF_RDB_KIND_SET] = "SCARD %b",      [GF_RDB_KIND_ZSET] = "ZCARD %b",
+    [GF_RDB_KIND_HASH] = "HLEN %b",      [GF_RDB_KIND_STREAM] = "XLEN %b",
+    [GF_RDB_KIND_TRIE] = "FT.SUGLEN %b", [GF_RDB_KIND_VSET] = "VCARD %b",
 };
 
 /* Bytes of a buffer that may still move. */

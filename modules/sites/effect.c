@@ -355,7 +355,8 @@ enum gf_site_effect gf_site_effect_of(struct gf_site_key *key, const struct gf_s
 
     if (!verb) {
         bool edits = gf_site_write_is_in(write, "list") || gf_site_write_is_in(write, "json") ||
-                     gf_site_write_is_in(write, "bf") || gf_site_write_is_in(write, "array") || gf_site_write_is_in(write, "timeseries") || gf_site_write_is_of_sketch(write);
+                     gf_site_write_is_in(write, "bf") || gf_site_write_is_in(write, "array") ||
+                     gf_site_write_is_in(write, "timeseries") || gf_site_write_is_of_sketch(write);
 
         return edits ? GF_SITE_EDITS : GF_SITE_REPLACES;
     }

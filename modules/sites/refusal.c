@@ -198,10 +198,10 @@ static bool write_grows_whole(const struct gf_site_write *write)
 {
     if (gf_site_write_is_in(write, "string") || !(write->row->flags & GF_GROWS))
         return false;
-    return gf_site_write_is_in(write, "array") ||
-           gf_site_write_is_in(write, "list") || gf_site_write_is_in(write, "json") ||
-           gf_site_write_is_in(write, "bf") || gf_site_write_is_in(write, "search") ||
-           gf_site_write_is_in(write, "timeseries") || gf_site_write_is_in(write, "module") || gf_site_write_is_of_sketch(write);
+    return gf_site_write_is_in(write, "array") || gf_site_write_is_in(write, "list") ||
+           gf_site_write_is_in(write, "json") || gf_site_write_is_in(write, "bf") ||
+           gf_site_write_is_in(write, "search") || gf_site_write_is_in(write, "timeseries") ||
+           gf_site_write_is_in(write, "module") || gf_site_write_is_of_sketch(write);
 }
 
 /* A Bloom filter has -ln(rate) / ln(2)^2 bits for each item. */

@@ -149,13 +149,12 @@ static void fixture_end(void)
 
 /* Keys that the random commands of each type use (support/exec_words.c). */
 static const char *const keys[] = {
-    [GF_RDB_KIND_ARRAY] = "array:0",
-    [GF_RDB_KIND_STRING] = "string:0", [GF_RDB_KIND_LIST] = "list:0",
-    [GF_RDB_KIND_SET] = "set:0",       [GF_RDB_KIND_ZSET] = "sorted-set:0",
-    [GF_RDB_KIND_HASH] = "hash:0",     [GF_RDB_KIND_STREAM] = "stream:0",
-    [GF_RDB_KIND_JSON] = "json:0",     [GF_RDB_KIND_BLOOM] = "bf:0",
-    [GF_RDB_KIND_TRIE] = "search:0",   [GF_RDB_KIND_MODULE] = "module",
-    [GF_RDB_KIND_VSET] = "module:0",
+    [GF_RDB_KIND_ARRAY] = "array:0",     [GF_RDB_KIND_STRING] = "string:0",
+    [GF_RDB_KIND_LIST] = "list:0",       [GF_RDB_KIND_SET] = "set:0",
+    [GF_RDB_KIND_ZSET] = "sorted-set:0", [GF_RDB_KIND_HASH] = "hash:0",
+    [GF_RDB_KIND_STREAM] = "stream:0",   [GF_RDB_KIND_JSON] = "json:0",
+    [GF_RDB_KIND_BLOOM] = "bf:0",        [GF_RDB_KIND_TRIE] = "search:0",
+    [GF_RDB_KIND_MODULE] = "module",     [GF_RDB_KIND_VSET] = "module:0",
 };
 
 /* RESTORE what follows the first key, as a value of that key's type. */

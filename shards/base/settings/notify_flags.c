@@ -9,12 +9,13 @@ static const struct {
     char letter;
     uint32_t flag;
 } letters[] = {
-    {'g', GF_EVENT_GENERIC},   {'$', GF_EVENT_STRING},      {'l', GF_EVENT_LIST},
-    {'s', GF_EVENT_SET},       {'h', GF_EVENT_HASH},        {'z', GF_EVENT_ZSET},
-    {'x', GF_EVENT_EXPIRED},   {'e', GF_EVENT_EVICTED},     {'t', GF_EVENT_STREAM},
-    {'d', GF_EVENT_MODULE},    {'a', GF_EVENT_ARRAY}, {'n', GF_EVENT_NEW},         {'K', GF_NOTIFY_KEYSPACE},
-    {'E', GF_NOTIFY_KEYEVENT}, {'m', GF_EVENT_KEY_MISS},    {'S', GF_SUBKEY_SPACE},
-    {'T', GF_SUBKEY_EVENT},    {'I', GF_SUBKEY_SPACE_ITEM}, {'V', GF_SUBKEY_SPACE_EVENT},
+    {'g', GF_EVENT_GENERIC},      {'$', GF_EVENT_STRING},    {'l', GF_EVENT_LIST},
+    {'s', GF_EVENT_SET},          {'h', GF_EVENT_HASH},      {'z', GF_EVENT_ZSET},
+    {'x', GF_EVENT_EXPIRED},      {'e', GF_EVENT_EVICTED},   {'t', GF_EVENT_STREAM},
+    {'d', GF_EVENT_MODULE},       {'a', GF_EVENT_ARRAY},     {'n', GF_EVENT_NEW},
+    {'K', GF_NOTIFY_KEYSPACE},    {'E', GF_NOTIFY_KEYEVENT}, {'m', GF_EVENT_KEY_MISS},
+    {'S', GF_SUBKEY_SPACE},       {'T', GF_SUBKEY_EVENT},    {'I', GF_SUBKEY_SPACE_ITEM},
+    {'V', GF_SUBKEY_SPACE_EVENT},
 };
 
 #define ALL_CLASSES                                                                                \
