@@ -16,7 +16,7 @@ static const char foreign[] =
     "ft.dictdump ft.explaincli ft.get ft.mget ft.profile ft.spellcheck "
     "ft.synadd ft._aliasaddifnx "
     "ft._aliasdelifx ft._alterifnx ft._createifnx ft._debug ft._dropifx ft._dropindexifx "
-    "bf.load _ft.* graph.* rg.* search.* timeseries.* ts.* tfcall "
+    "bf.load _ft.* graph.* rg.* search.* timeseries.* tfcall "
     "tfcallasync tfunction tfunction|* ";
 
 static const char once_free[] =
@@ -25,7 +25,7 @@ static const char once_free[] =
     "archive clusterscan commandlog delex delifeq digest hotkeys increx migrate msetex "
     "pfselftest psync replconf sync xackdel xcfgset xdelex xidmprecord xnack bf.* ft.* json.* "
     "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim "
-    "rev.* cf.* cms.* tdigest.* topk.* ";
+    "rev.* cf.* cms.* tdigest.* topk.* ts.* ";
 
 static bool is_among(const char *patterns, struct gf_bytes name)
 {
