@@ -84,7 +84,7 @@ bool gf_sketch_may_create(struct gf_exec *x, const struct gf_place *place,
         gf_reply_error(x->reply, GF_MSG_OOM);
         return false;
     }
-    return size <= GF_CELLS_SMALL_SIZE || !gf_exec_is_long(x, size / GF_PACE_STEP_SIZE);
+    return !gf_sketch_table_is_long(x, size);
 }
 
 static struct gf_value value_of(struct gf_sketch *sketch)
@@ -124,6 +124,11 @@ bool gf_sketch_is_long(struct gf_exec *x, uint64_t word_steps, uint64_t steps)
     for (uint32_t i = x->args->index; i < x->args->count && steps <= x->at_once; i++)
         steps += word_steps + x->args->words[i].size / GF_PACE_STEP_SIZE;
     return gf_exec_is_long(x, steps);
+}
+
+bool gf_sketch_table_is_long(struct gf_exec *x, uint64_t size)
+{
+    return size > GF_CELLS_SMALL_SIZE && gf_exec_is_long(x, size / GF_PACE_STEP_SIZE);
 }
 
 uint64_t gf_sketch_hash(struct gf_exec *x, uint32_t word)

@@ -68,6 +68,9 @@ void gf_sketch_store_merged(struct gf_exec *x, const struct gf_place *place, voi
 /* gf_sketch_is_long - gf_exec_is_long for the words that are left, and `steps` besides. */
 bool gf_sketch_is_long(struct gf_exec *x, uint64_t word_steps, uint64_t steps);
 
+/* gf_sketch_table_is_long - gf_exec_is_long for making a table of `size` bytes. */
+bool gf_sketch_table_is_long(struct gf_exec *x, uint64_t size);
+
 /* gf_sketch_hash - gf_sketch_hash_of the item in this word. */
 uint64_t gf_sketch_hash(struct gf_exec *x, uint32_t word);
 

@@ -71,25 +71,25 @@ uint64_t gf_cuckoo_count(const struct gf_cuckoo *cuckoo, uint64_t hash)
 /* ---- adding and removing --------------------------------------------------------------------- */
 
 /* Into a free slot of the layers below `end`. */
-static enum gf_cuckoo_result mark_put(struct gf_cuckoo *cuckoo, struct mark mark, uint32_t end)
+static struct gf_cuckoo_trace mark_put(struct gf_cuckoo *cuckoo, struct mark mark, uint32_t end)
 {
-    for (uint32_t layer = 0; layer < end; layer++) {
+    for (uint8_t layer = 0; layer < end; layer++) {
         uint32_t slot = slot_find(cuckoo, layer, mark, 0);
 
         if (slot == NO_SLOT)
             continue;
         if (!gf_cells_reserve(&cuckoo->sketch.tables[layer], 1))
-            return GF_CUCKOO_NO_MEMORY;
+            return (struct gf_cuckoo_trace){.result = GF_CUCKOO_NO_MEMORY};
         gf_sketch_set(&cuckoo->sketch, layer, slot, mark.print);
-        return GF_CUCKOO_ADDED;
+        return (struct gf_cuckoo_trace){.slot = slot, .layer = layer, .result = GF_CUCKOO_ADDED};
     }
-    return GF_CUCKOO_FULL;
+    return (struct gf_cuckoo_trace){.result = GF_CUCKOO_FULL};
 }
 
-/* Exchanges the mark with one of its full bucket in the last layer. The same call undoes that. */
-static struct mark mark_swap(struct gf_cuckoo *cuckoo, struct mark mark, uint64_t seed)
+/* Exchanges the mark with one of its full bucket. The same call undoes that. */
+static struct mark mark_swap(struct gf_cuckoo *cuckoo, uint32_t layer, struct mark mark,
+                             uint64_t seed)
 {
-    uint32_t layer = cuckoo->sketch.tables_count - 1;
     uint32_t slot =
         first_slot(cuckoo, layer, mark) + (uint32_t)(gf_random_next(&seed) % cuckoo->bucket_size);
     uint8_t print = print_at(cuckoo, layer, slot);
@@ -98,43 +98,62 @@ static struct mark mark_swap(struct gf_cuckoo *cuckoo, struct mark mark, uint64_
     return (struct mark){.print = print, .bucket = mark.bucket};
 }
 
-/* A random walk from a mark whose buckets are full. Without success it walks back. */
-static enum gf_cuckoo_result mark_force(struct gf_cuckoo *cuckoo, struct mark mark, uint64_t seed,
-                                        struct gf_pace *pace)
+/* `mark` is the one that the last move has left without a slot. */
+static void moves_undo(struct gf_cuckoo *cuckoo, struct gf_cuckoo_trace trace, struct mark mark,
+                       uint64_t seed, struct gf_pace *pace)
 {
-    uint32_t layer = cuckoo->sketch.tables_count - 1;
-    uint32_t step = 0;
+    while (trace.moves > 0) {
+        mark = mark_swap(cuckoo, trace.layer, mark_flip(mark), seed + --trace.moves);
+        gf_pace_step(pace, 1);
+    }
+}
 
-    if (!gf_cells_reserve(&cuckoo->sketch.tables[layer], 1))
-        return GF_CUCKOO_NO_MEMORY;
-    while (step < cuckoo->iterations) {
-        uint32_t slot;
+/* A random walk in the last layer, from a mark whose buckets are full. */
+static struct gf_cuckoo_trace mark_force(struct gf_cuckoo *cuckoo, struct mark mark, uint64_t seed,
+                                         struct gf_pace *pace)
+{
+    struct gf_cuckoo_trace trace = {.layer = (uint8_t)(cuckoo->sketch.tables_count - 1),
+                                    .result = GF_CUCKOO_ADDED};
 
-        mark = mark_flip(mark_swap(cuckoo, mark, seed + step++));
-        slot = slot_find(cuckoo, layer, mark, 0);
-        if (slot != NO_SLOT) {
-            gf_sketch_set(&cuckoo->sketch, layer, slot, mark.print);
-            return GF_CUCKOO_ADDED;
+    if (!gf_cells_reserve(&cuckoo->sketch.tables[trace.layer], 1))
+        return (struct gf_cuckoo_trace){.result = GF_CUCKOO_NO_MEMORY};
+    while (trace.moves < cuckoo->iterations) {
+        mark = mark_flip(mark_swap(cuckoo, trace.layer, mark, seed + trace.moves++));
+        trace.slot = slot_find(cuckoo, trace.layer, mark, 0);
+        if (trace.slot != NO_SLOT) {
+            gf_sketch_set(&cuckoo->sketch, trace.layer, trace.slot, mark.print);
+            return trace;
         }
         gf_pace_step(pace, 1 + cuckoo->bucket_size / 8u);
     }
-    while (step > 0) {
-        mark = mark_swap(cuckoo, mark_flip(mark), seed + --step);
-        gf_pace_step(pace, 1);
-    }
-    return GF_CUCKOO_FULL;
+    moves_undo(cuckoo, trace, mark, seed, pace);
+    return (struct gf_cuckoo_trace){.result = GF_CUCKOO_FULL};
 }
 
-enum gf_cuckoo_result gf_cuckoo_add(struct gf_cuckoo *cuckoo, uint64_t hash, uint64_t seed,
-                                    struct gf_pace *pace)
+struct gf_cuckoo_trace gf_cuckoo_add(struct gf_cuckoo *cuckoo, uint64_t hash, uint64_t seed,
+                                     struct gf_pace *pace)
 {
     struct mark mark = mark_of(hash);
-    enum gf_cuckoo_result result = mark_put(cuckoo, mark, cuckoo->sketch.tables_count);
+    struct gf_cuckoo_trace trace = mark_put(cuckoo, mark, cuckoo->sketch.tables_count);
 
-    if (result == GF_CUCKOO_FULL)
-        result = mark_force(cuckoo, seed >> 63 ? mark : mark_flip(mark), seed, pace);
-    cuckoo->count += result == GF_CUCKOO_ADDED;
-    return result;
+    if (trace.result == GF_CUCKOO_FULL)
+        trace = mark_force(cuckoo, seed >> 63 ? mark : mark_flip(mark), seed, pace);
+    cuckoo->count += trace.result == GF_CUCKOO_ADDED;
+    return trace;
+}
+
+void gf_cuckoo_undo(struct gf_cuckoo *cuckoo, struct gf_cuckoo_trace trace, uint64_t seed,
+                    struct gf_pace *pace)
+{
+    struct mark mark;
+
+    if (trace.result != GF_CUCKOO_ADDED)
+        return;
+    mark =
+        (struct mark){print_at(cuckoo, trace.layer, trace.slot), trace.slot / cuckoo->bucket_size};
+    gf_sketch_set(&cuckoo->sketch, trace.layer, trace.slot, 0);
+    moves_undo(cuckoo, trace, mark, seed, pace);
+    cuckoo->count--;
 }
 
 uint64_t gf_cuckoo_next_size(const struct gf_cuckoo *cuckoo)
@@ -146,6 +165,16 @@ uint64_t gf_cuckoo_next_size(const struct gf_cuckoo *cuckoo)
         size > GF_SKETCH_SIZE_MAX - gf_sketch_size(sketch))
         return 0;
     return size;
+}
+
+void gf_cuckoo_drop_layers(struct gf_cuckoo *cuckoo, uint32_t count)
+{
+    struct gf_sketch *sketch = &cuckoo->sketch;
+
+    while (sketch->tables_count > count) {
+        gf_sketch_lose_tap(sketch);
+        gf_cells_deinit(&sketch->tables[--sketch->tables_count]);
+    }
 }
 
 /* The largest layer comes first. If the fingerprint there is another item's, then this item's own
@@ -180,7 +209,7 @@ static enum gf_cuckoo_result layer_drain(struct gf_cuckoo *cuckoo, uint32_t laye
         gf_pace_step(pace, mark.print ? 1 + layer * cuckoo->bucket_size / 8 : slot % 16 == 0);
         if (mark.print == 0)
             continue;
-        result = mark_put(cuckoo, mark, layer);
+        result = mark_put(cuckoo, mark, layer).result;
         if (result == GF_CUCKOO_NO_MEMORY)
             return result;
         if (result == GF_CUCKOO_ADDED)
@@ -197,10 +226,8 @@ bool gf_cuckoo_compact(struct gf_cuckoo *cuckoo, struct gf_pace *pace)
     enum gf_cuckoo_result result = GF_CUCKOO_ADDED;
 
     while (sketch->tables_count > 1 &&
-           (result = layer_drain(cuckoo, sketch->tables_count - 1, pace)) == GF_CUCKOO_ADDED) {
-        gf_sketch_lose_tap(sketch);
-        gf_cells_deinit(&sketch->tables[--sketch->tables_count]);
-    }
+           (result = layer_drain(cuckoo, sketch->tables_count - 1, pace)) == GF_CUCKOO_ADDED)
+        gf_cuckoo_drop_layers(cuckoo, sketch->tables_count - 1);
     cuckoo->deleted = 0;
     return result != GF_CUCKOO_NO_MEMORY;
 }

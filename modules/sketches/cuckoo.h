@@ -33,12 +33,27 @@ enum gf_cuckoo_result {
     GF_CUCKOO_PRESENT, /* for callers that add only new items */
 };
 
+/* What an addition has done. */
+struct gf_cuckoo_trace {
+    uint32_t slot;  /* the one that was free */
+    uint16_t moves; /* of other fingerprints */
+    uint8_t layer;
+    uint8_t result; /* enum gf_cuckoo_result */
+};
+
 /* gf_cuckoo_add - without growing. If it fails, nothing has changed. */
-enum gf_cuckoo_result gf_cuckoo_add(struct gf_cuckoo *cuckoo, uint64_t hash, uint64_t seed,
-                                    struct gf_pace *pace);
+struct gf_cuckoo_trace gf_cuckoo_add(struct gf_cuckoo *cuckoo, uint64_t hash, uint64_t seed,
+                                     struct gf_pace *pace);
+
+/* gf_cuckoo_undo - the latest addition that is still in effect, with its seed. Needs no memory. */
+void gf_cuckoo_undo(struct gf_cuckoo *cuckoo, struct gf_cuckoo_trace trace, uint64_t seed,
+                    struct gf_pace *pace);
 
 /* gf_cuckoo_next_size - bytes of the layer that would come next; 0: none may. */
 uint64_t gf_cuckoo_next_size(const struct gf_cuckoo *cuckoo);
+
+/* gf_cuckoo_drop_layers - keeps the first `count`. The others must be empty. */
+void gf_cuckoo_drop_layers(struct gf_cuckoo *cuckoo, uint32_t count);
 
 /* gf_cuckoo_remove - one copy. False: there is none. */
 bool gf_cuckoo_remove(struct gf_cuckoo *cuckoo, uint64_t hash);

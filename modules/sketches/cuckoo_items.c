@@ -1,8 +1,10 @@
 /* The commands that make a cuckoo filter, and add, test and remove items. */
+#include "core/alloc.h"
 #include "modules/sketches/call.h"
 #include "modules/sketches/cuckoo.h"
 #include "modules/sketches/sizes.h"
 
+#define FEW_ITEMS 128 /* whose traces are on the stack */
 #define CAPACITY_MAX (1 << 30)
 #define BAD_CAPACITY "Capacity must be in the range [2 * BUCKETSIZE, 1073741824]"
 
@@ -85,23 +87,18 @@ uint64_t gf_cuckoo_size_asked(struct gf_args *args)
     return (is_reserve ? reserve_read : insert_read)(args, &options) ? 0 : size_of(&options);
 }
 
-/* Returns NULL if that is answered or postponed. */
-static struct gf_cuckoo *filter_make(struct gf_exec *x, const struct gf_place *place,
-                                     const struct options *options)
+/* NULL: no memory. */
+static struct gf_cuckoo *filter_create(const struct options *options, struct gf_pace *pace)
 {
-    struct gf_cuckoo *cuckoo;
+    struct gf_cuckoo *cuckoo = gf_sketch_create(&gf_cuckoo_kind);
 
-    if (!gf_sketch_may_create(x, place, &gf_cuckoo_kind, size_of(options)))
-        return NULL;
-    cuckoo = gf_sketch_create(&gf_cuckoo_kind);
     cuckoo->bucket_size = (uint8_t)options->bucket_size;
     cuckoo->iterations = (uint16_t)options->iterations;
     cuckoo->expansion = (uint16_t)power_of_two_from(options->expansion);
-    if (!gf_sketch_table_add(&cuckoo->sketch, size_of(options), 1, &x->pace)) {
-        gf_sketch_destroy(cuckoo);
-        cuckoo = NULL;
-    }
-    return gf_sketch_store(x, place, cuckoo) ? cuckoo : NULL;
+    if (gf_sketch_table_add(&cuckoo->sketch, size_of(options), 1, pace))
+        return cuckoo;
+    gf_sketch_destroy(cuckoo);
+    return NULL;
 }
 
 static void reserve(struct gf_exec *x)
@@ -112,7 +109,8 @@ static void reserve(struct gf_exec *x)
     if (gf_args_left(x->args) % 2 == 0)
         gf_sketch_wrong_arity(x, "cf.reserve");
     else if (gf_sketch_passes(x, reserve_read(x->args, &options)) &&
-             filter_make(x, &place, &options))
+             gf_sketch_may_create(x, &place, &gf_cuckoo_kind, size_of(&options)) &&
+             gf_sketch_store(x, &place, filter_create(&options, &x->pace)))
         gf_reply_ok(x->reply);
 }
 
@@ -135,76 +133,91 @@ static uint64_t item_hash(struct gf_exec *x, const struct gf_cuckoo *cuckoo, uin
     return gf_sketch_hash(x, word);
 }
 
-static uint64_t layer_steps(uint64_t size)
+static uint64_t walk_steps(const struct gf_cuckoo *cuckoo)
 {
-    return size > GF_CELLS_SMALL_SIZE ? size / GF_PACE_STEP_SIZE : 0;
+    return cuckoo ? cuckoo->iterations * (1 + cuckoo->bucket_size / 8u) / 4 : 0;
 }
 
-/* One item can still be postponed when it needs a layer. Several cannot, so they reckon with the
- * worst: they are all the same, and fill their two buckets in layer after layer. */
-static bool adding_is_long(struct gf_exec *x, const struct gf_cuckoo *cuckoo)
+/* It also finds no memory if the command is postponed, for a large layer. */
+static struct gf_cuckoo_trace item_add(struct gf_exec *x, struct gf_cuckoo *cuckoo, uint32_t word,
+                                       bool only_new)
 {
-    uint64_t count = gf_args_left(x->args);
-    uint64_t size = cuckoo && count > 1 ? gf_cuckoo_next_size(cuckoo) : 0;
-    uint64_t walk = cuckoo ? cuckoo->iterations * (1 + cuckoo->bucket_size / 8u) / 4 : 0;
-
-    for (; size > 0 && size < GF_SKETCH_SIZE_MAX && cuckoo->expansion > 1 &&
-           count > 2u * cuckoo->bucket_size;
-         count -= 2u * cuckoo->bucket_size)
-        size *= cuckoo->expansion;
-    return gf_sketch_is_long(x, item_steps(cuckoo) + walk, layer_steps(size));
-}
-
-static enum gf_cuckoo_result item_add(struct gf_exec *x, struct gf_cuckoo *cuckoo, uint32_t word,
-                                      bool only_new)
-{
-    uint64_t hash = item_hash(x, cuckoo, word), size;
-    enum gf_cuckoo_result result;
+    uint64_t hash = item_hash(x, cuckoo, word), seed = gf_sketch_seed(x, word), size;
+    struct gf_cuckoo_trace trace;
 
     if (only_new && gf_cuckoo_count(cuckoo, hash) > 0)
-        return GF_CUCKOO_PRESENT;
-    result = gf_cuckoo_add(cuckoo, hash, gf_sketch_seed(x, word), &x->pace);
-    if (result != GF_CUCKOO_FULL || (size = gf_cuckoo_next_size(cuckoo)) == 0 ||
-        (gf_args_left(x->args) == 1 && gf_exec_is_long(x, layer_steps(size))))
-        return result;
+        return (struct gf_cuckoo_trace){.result = GF_CUCKOO_PRESENT};
+    trace = gf_cuckoo_add(cuckoo, hash, seed, &x->pace);
+    if (trace.result != GF_CUCKOO_FULL || (size = gf_cuckoo_next_size(cuckoo)) == 0)
+        return trace;
     if (!gf_exec_has_room(x, gf_sketch_size(&cuckoo->sketch) + size) ||
+        gf_sketch_table_is_long(x, size) ||
         !gf_sketch_table_add(&cuckoo->sketch, size, 1, &x->pace))
-        return GF_CUCKOO_NO_MEMORY;
-    return gf_cuckoo_add(cuckoo, hash, 0, &x->pace);
+        return (struct gf_cuckoo_trace){.result = GF_CUCKOO_NO_MEMORY};
+    return gf_cuckoo_add(cuckoo, hash, seed, &x->pace);
 }
 
-static void result_reply(struct gf_exec *x, enum gf_cuckoo_result result, bool only_new)
+/* All or none: a replay has no limit of memory, so the log could not take the words of a command
+ * that has added only some. It would need the whole filter. */
+static bool items_add(struct gf_exec *x, struct gf_cuckoo *cuckoo, bool only_new,
+                      struct gf_cuckoo_trace *traces)
 {
-    if (result == GF_CUCKOO_NO_MEMORY)
-        gf_reply_error(x->reply, GF_MSG_OOM);
-    else if (result == GF_CUCKOO_FULL && !answers_array(x))
-        gf_reply_error_text(x->reply, "Filter is full");
-    else if (result == GF_CUCKOO_FULL)
-        gf_reply_int(x->reply, -1);
-    else if (only_new && answers_array(x)) /* CF.INSERTNX has integers in RESP3, too */
-        gf_reply_int(x->reply, result == GF_CUCKOO_ADDED);
-    else
-        gf_reply_bool(x->reply, result == GF_CUCKOO_ADDED);
-}
+    uint32_t first = x->args->index, done = 0, layers = cuckoo->sketch.tables_count;
 
-/* If an item finds no memory, the reply has failed. The log then takes the value, not the words. */
-static void items_add(struct gf_exec *x, const struct gf_place *place, struct gf_cuckoo *cuckoo,
-                      bool only_new)
-{
-    uint64_t count = cuckoo->count;
-    uint32_t layers = cuckoo->sketch.tables_count;
-
-    for (uint32_t i = x->args->index; i < x->args->count; i++) {
-        enum gf_cuckoo_result result = item_add(x, cuckoo, i, only_new);
-
-        if (x->postponed)
-            return;
-        if (i == x->args->index && answers_array(x))
-            gf_reply_array(x->reply, gf_args_left(x->args));
-        result_reply(x, result, only_new);
+    for (; done < gf_args_left(x->args); done++) {
+        traces[done] = item_add(x, cuckoo, first + done, only_new);
+        if (traces[done].result == GF_CUCKOO_NO_MEMORY)
+            break;
     }
-    if (cuckoo->count != count || cuckoo->sketch.tables_count != layers)
-        gf_exec_changed(x, x->db, place->key, GF_EVENT_MODULE, NULL);
+    if (done == gf_args_left(x->args))
+        return true;
+    while (done-- > 0) {
+        gf_cuckoo_undo(cuckoo, traces[done], gf_sketch_seed(x, first + done), &x->pace);
+        gf_exec_pause(x, 1);
+    }
+    gf_cuckoo_drop_layers(cuckoo, layers);
+    return false;
+}
+
+static void results_reply(struct gf_exec *x, const struct gf_cuckoo_trace *traces, bool only_new)
+{
+    if (answers_array(x))
+        gf_reply_array(x->reply, gf_args_left(x->args));
+    for (uint32_t i = 0; i < gf_args_left(x->args); i++) {
+        enum gf_cuckoo_result result = traces[i].result;
+
+        if (result == GF_CUCKOO_FULL && !answers_array(x))
+            gf_reply_error_text(x->reply, "Filter is full");
+        else if (result == GF_CUCKOO_FULL)
+            gf_reply_int(x->reply, -1);
+        else if (only_new && answers_array(x)) /* CF.INSERTNX has integers in RESP3, too */
+            gf_reply_int(x->reply, result == GF_CUCKOO_ADDED);
+        else
+            gf_reply_bool(x->reply, result == GF_CUCKOO_ADDED);
+        gf_exec_pause(x, i % 8 == 7);
+    }
+}
+
+/* Takes `cuckoo` if it is new. Then it may be NULL, for one that found no memory. */
+static void filter_fill(struct gf_exec *x, const struct gf_place *place, struct gf_cuckoo *cuckoo,
+                        bool is_new, bool only_new)
+{
+    struct gf_cuckoo_trace few[FEW_ITEMS], *traces = few;
+    uint64_t count = is_new ? 0 : cuckoo->count;
+
+    if (gf_args_left(x->args) > FEW_ITEMS)
+        traces = gf_alloc_try(GF_MEMORY_OTHER, gf_args_left(x->args) * sizeof(*traces));
+    if (!cuckoo || !traces || !items_add(x, cuckoo, only_new, traces)) {
+        gf_sketch_destroy(is_new ? cuckoo : NULL);
+        if (!x->postponed)
+            gf_reply_error(x->reply, GF_MSG_OOM);
+    } else if (!is_new || gf_sketch_store(x, place, cuckoo)) {
+        if (!is_new && cuckoo->count != count)
+            gf_exec_changed(x, x->db, place->key, GF_EVENT_MODULE, NULL);
+        results_reply(x, traces, only_new);
+    }
+    if (traces != few)
+        gf_free(GF_MEMORY_OTHER, traces);
 }
 
 static void add_with(struct gf_exec *x, bool only_new)
@@ -219,12 +232,15 @@ static void add_with(struct gf_exec *x, bool only_new)
         gf_sketch_wrong_arity(x, only_new ? "cf.insertnx" : "cf.insert");
         return;
     }
-    if (!gf_sketch_find(x, &place, &gf_cuckoo_kind, &cuckoo) || adding_is_long(x, cuckoo))
+    if (!gf_sketch_find(x, &place, &gf_cuckoo_kind, &cuckoo) ||
+        gf_sketch_is_long(x, item_steps(cuckoo) + walk_steps(cuckoo), 0))
         return;
-    if (!cuckoo && options.must_exist)
+    if (cuckoo)
+        filter_fill(x, &place, cuckoo, false, only_new);
+    else if (options.must_exist)
         gf_reply_error_text(x->reply, gf_cuckoo_kind.missing);
-    else if (cuckoo || (cuckoo = filter_make(x, &place, &options)))
-        items_add(x, &place, cuckoo, only_new);
+    else if (gf_sketch_may_create(x, &place, &gf_cuckoo_kind, size_of(&options)))
+        filter_fill(x, &place, filter_create(&options, &x->pace), true, only_new);
 }
 
 static void add(struct gf_exec *x)

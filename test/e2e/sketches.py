@@ -62,13 +62,15 @@ class Sketches(ServerCase):
 
     def test_they_come_back_from_the_log(self):
         options = ("--durability", "sync", "--log-piece-size", 512, "--maxmemory", "64mb")
-        keys = *KEYS, "part", "refused", "full"
+        keys = *KEYS, "part", "refused", "postponed", "full"
         with start_server(*options) as server:
             with server.client() as client:
                 fill(self, client, 100)
                 client.call("CF.RESERVE", "refused", 4096, "EXPANSION", 32768)
-                answers = client.call("CF.INSERT", "refused", "ITEMS", *"aaaaab").value
-                self.assertEqual([it.is_error() for it in answers], [False] * 4 + [True, False])
+                self.check_error("OOM", "CF.INSERT", "refused", "ITEMS", *"aaaaab", client=client)
+                client.call("CF.RESERVE", "postponed", 4096, "EXPANSION", 1024)
+                self.assertEqual(plain(client.call("CF.INSERT", "postponed", "ITEMS", *"aaaaab")), [1] * 6)
+                self.check(number(5), "CF.COUNT", "postponed", "a", client=client)
                 client.call("CMS.INITBYDIM", "full", 9, 2, "CELL_SIZE", 1)
                 self.assertTrue(client.call("CMS.INCRBY", "full", "a", 1, "b", 300).value[1].is_error())
                 expected = dumps(client, keys)

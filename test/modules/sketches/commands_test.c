@@ -76,6 +76,28 @@ Test(sketch_commands, full_cuckoo_filter_refuses_or_grows)
            "bktsize:2 buckets:2 items:4 deletes:0 filters:1 max_iterations:20 expansion:4"});
 }
 
+/* The third layer would exceed the limit. By then the items have moved many fingerprints. */
+Test(sketch_commands, cuckoo_items_without_memory_change_nothing)
+{
+    static char line[1000];
+    char digest[64], *end = stpcpy(line, "CF.INSERT k ITEMS");
+
+    fixture.space.value_mib_max = 1;
+    STEPS({"CF.RESERVE k 128 EXPANSION 128", "OK"});
+    for (uint32_t i = 0; i < 200; i++) {
+        end += sprintf(end, " %u", i);
+        if (i == 50)
+            cr_assert_eq(exec_run(&fixture, line)[0], '*');
+    }
+    strcpy(end, " a a a a a a a a a");
+    snprintf(digest, sizeof(digest), "%s", flat("DEBUG DIGEST"));
+    cr_expect_eq(strncmp(exec_run(&fixture, line), "-OOM", 4), 0);
+    cr_expect_eq(
+        strncmp(exec_run(&fixture, "CF.INSERT new CAPACITY 1000000 ITEMS a a a a a"), "-OOM", 4),
+        0);
+    cr_expect_str_eq(flat("DEBUG DIGEST"), digest);
+}
+
 Test(sketch_commands, count_min_sketches_add_up_with_weights)
 {
     STEPS({"CMS.INITBYPROB a 0.001 0.01", "OK"}, {"CMS.INITBYDIM b 2000 7", "OK"},
