@@ -3,6 +3,8 @@
  */
 #include "modules/sketches/sketch.h"
 
+#include <string.h>
+
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/hash.h"
@@ -137,6 +139,10 @@ static void entry_save(const struct gf_sketch *sketch, uint32_t index, struct gf
 
 static void window_trim(const char *window, uint8_t width, size_t *begin, size_t *end)
 {
+    static const char zeroes[SMALL_WINDOW_SIZE];
+
+    if (memcmp(window, zeroes, *end) == 0)
+        *end = 0;
     while (*end > 0 && window[*end - 1] == 0)
         --*end;
     while (*begin < *end && window[*begin] == 0)
@@ -166,6 +172,8 @@ static size_t window_save(const struct gf_cells *cells, uint64_t cursor[2], stru
     if (begin < end)
         cells_save(saver, cursor[TABLE], offset + begin,
                    (struct gf_bytes){window + begin, end - begin});
+    else
+        gf_pace_step(saver->pace, 1);
     cursor[OFFSET] = (offset + size) % all;
     cursor[TABLE] += cursor[OFFSET] == 0;
     return size;
@@ -383,6 +391,7 @@ void *gf_sketch_copy(const void *value, struct gf_pace *pace)
         struct gf_loader loader = {.pace = pace};
 
         is_last = piece_next(sketch, cursor, &bytes);
+        gf_pace_step(pace, PIECE_SIZE / GF_PACE_STEP_SIZE);
         loader.at = bytes.data;
         loader.end = bytes.data + bytes.size;
         if (!piece_load(copy, &loader, is_last, GF_SKETCH_SIZE_MAX)) {
