@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "modules/keyspace/payload.h"
+#include "modules/sets/sets.h"
 #include "protocol/rdb/bloom.h"
 #include "protocol/rdb/document.h"
 #include "protocol/rdb/format.h"
@@ -19,7 +20,7 @@ static bool module_is_later(struct gf_rdb_cursor *cursor)
            strcmp(name, GF_RDB_TRIE_NAME) != 0;
 }
 
-bool gf_payload_has_later_type(struct gf_bytes payload)
+bool gf_payload_is_later(struct gf_bytes payload)
 {
     struct gf_rdb_cursor cursor;
     uint64_t type;
@@ -27,7 +28,7 @@ bool gf_payload_has_later_type(struct gf_bytes payload)
     gf_rdb_cursor_init(&cursor, payload);
     type = gf_rdb_read_number(&cursor, 1);
     if (gf_payload_is_own(payload))
-        return type >= GF_TYPE_SERIES;
+        return type >= GF_TYPE_SERIES || gf_set_payload_expires(payload);
     /* The high byte of an RDB version is 0. Other bytes are no payload, and RESTORE says so. */
     if (payload.size <= GF_PAYLOAD_FOOTER_SIZE ||
         payload.data[payload.size - GF_PAYLOAD_FOOTER_SIZE + 1] != 0)

@@ -8,7 +8,6 @@
 #include "modules/keyspace/payload.h"
 #include "modules/registry.h"
 #include "modules/row.h"
-#include "modules/sets/sets.h"
 #include "modules/streams/streams.h"
 #include "shards/worker.h"
 
@@ -31,9 +30,9 @@ static bool has_gap(const struct gf_bytes *words, uint32_t count)
     return has_word(words, count, "GAP");
 }
 
-static bool has_later_type(const struct gf_bytes *words, uint32_t count)
+static bool has_later_payload(const struct gf_bytes *words, uint32_t count)
 {
-    return count > 3 && gf_payload_has_later_type(words[3]);
+    return count > 3 && gf_payload_is_later(words[3]);
 }
 
 static bool has_subkey_channels(const struct gf_bytes *words, uint32_t count)
@@ -45,11 +44,6 @@ static bool has_subkey_channels(const struct gf_bytes *words, uint32_t count)
     return false;
 }
 
-static bool has_expiring_set(const struct gf_bytes *words, uint32_t count)
-{
-    return count > 3 && gf_set_payload_expires(words[3]);
-}
-
 /* A row can go once `oldest` has reached it. */
 static const struct gf_novelty novelties[] = {
     {.name = "cf.", .version = 4},
@@ -57,8 +51,8 @@ static const struct gf_novelty novelties[] = {
     {.name = "topk.", .version = 4},
     {.name = "tdigest.", .version = 4},
     {.name = "feed.create", .version = 4, .applies = has_maxsize},
-    {.name = "restore", .version = 4, .applies = has_later_type},
-    {.name = "restore-asking", .version = 4, .applies = has_later_type},
+    {.name = "restore", .version = 4, .applies = has_later_payload},
+    {.name = "restore-asking", .version = 4, .applies = has_later_payload},
     {.name = "ts.", .version = 4},
     {.name = "ts.mget", .version = 4}, /* these reads ask other nodes with commands of their own */
     {.name = "ts.mrange", .version = 4},
@@ -97,8 +91,6 @@ static const struct gf_novelty novelties[] = {
     {.name = "sexpireat", .version = 4},
     {.name = "spexpireat", .version = 4},
     {.name = "spersist", .version = 4},
-    {.name = "restore", .version = 4, .applies = has_expiring_set},
-    {.name = "restore-asking", .version = 4, .applies = has_expiring_set},
     {0},
 };
 
@@ -238,7 +230,7 @@ enum gf_message_id gf_release_holds_back(const struct gf_worker *worker,
     gf_registry_row_name(registry, gf_registry_row_id(registry, command), name);
     for (const struct gf_novelty *row = gf_release_of(&worker->settings)->novelties; row->name;
          row++) {
-        if (row->version > version && is_about(row, command, name) &&
+        if (row->version > version && row->name[0] == name[0] && is_about(row, command, name) &&
             row->is_loaded == is_loaded(registry, name) &&
             (!row->applies || row->applies(words, count)))
             return GF_MSG_CLUSTER_VERSION;

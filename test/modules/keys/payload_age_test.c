@@ -17,7 +17,7 @@ static bool dump_is_later(const char *line)
     exec_fixture_init(&fixture);
     (void)exec_run(&fixture, line);
     cr_assert(exec_dump(&fixture, GF_BYTES("k"), &payload));
-    is_later = gf_payload_has_later_type(gf_buf_bytes(&payload));
+    is_later = gf_payload_is_later(gf_buf_bytes(&payload));
     gf_buf_deinit(&payload);
     exec_fixture_deinit(&fixture);
     return is_later;
@@ -30,7 +30,7 @@ static bool rdb_is_later(struct gf_bytes value)
 
     gf_buf_add(&payload, value);
     exec_rdb_seal(&payload, 13);
-    is_later = gf_payload_has_later_type(gf_buf_bytes(&payload));
+    is_later = gf_payload_is_later(gf_buf_bytes(&payload));
     gf_buf_deinit(&payload);
     return is_later;
 }
@@ -42,13 +42,14 @@ Test(payload_age, old_types_and_no_payloads_pass)
 
     for (size_t i = 0; i < GF_COUNT(lines); i++)
         cr_expect_not(dump_is_later(lines[i]), "%s", lines[i]);
-    cr_expect_not(gf_payload_has_later_type(GF_BYTES("")));
-    cr_expect_not(gf_payload_has_later_type(GF_BYTES("this is no payload")));
+    cr_expect_not(gf_payload_is_later(GF_BYTES("")));
+    cr_expect_not(gf_payload_is_later(GF_BYTES("this is no payload")));
 }
 
 Test(payload_age, later_types_are_found_in_both_formats)
 {
     cr_expect(dump_is_later("CF.ADD k a"));
+    cr_expect(dump_is_later("SADDEX k EX 100 MEMBERS 1 a"));
     cr_expect(dump_is_later("TDIGEST.CREATE k"));
     cr_expect(rdb_is_later((struct gf_bytes){(char[]){GF_RDB_STREAM_5 + 1, 0}, 2}));
     cr_expect(rdb_is_later(GF_BYTES("\x07\x81"
