@@ -298,13 +298,13 @@ class Stored(Case):
             self.assertEqual([word for word in "abc" if admits(self.server, word)], [working])
 
     def test_lines_about_commands_that_only_redis_has(self):
-        rules = "+@all -trimslots -vadd -@array -cluster|migration -ts.add +@topk"
-        self.file.write_text(f'user app on >sesame {rules}\nrename-command VADD ""\nrename-command TS.ADD x\n'
+        rules = "+@all -trimslots -ft.spellcheck -cluster|migration -graph.query +tfcall"
+        self.file.write_text(f'user app on >sesame {rules}\nrename-command SFLUSH ""\nrename-command GRAPH.QUERY x\n'
                              'rename-command FT.DICTADD ""\nrename-command ECHO archive\n')
         self.start("--config", self.file)
         self.assertIn(rules, repr(plain(self.admin.call("ACL", "LIST"))))
         self.assertEqual(self.log_in().call("ARCHIVE", "hello"), bulk("hello"))
-        for typo in "-flushal", "-ft.serch", "-@dangerus", "-cluster|rest":
+        for typo in "-flushal", "-ft.serch", "-ts.ad", "-@dangerus", "-cluster|rest":
             self.assertError(self.admin.call("ACL", "SETUSER", "app", typo), "Unknown")
 
     def test_metrics_and_the_acl_log_show_no_secrets(self):
