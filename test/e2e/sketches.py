@@ -15,6 +15,7 @@ import redis
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from cluster_nodes import OLDEST                                                       # noqa: E402
+from spread_nodes import Scattering                                                    # noqa: E402
 from support import rdb_old                                                            # noqa: E402
 from support.fixture import ServerCase, binary, eventually, run, shell, start_server   # noqa: E402
 from support.rdb_modules import MODULE, module_value                                   # noqa: E402
@@ -131,6 +132,22 @@ class Sketches(ServerCase):
             self.assertEqual(old, new)
             for old, new in zip(*both("TDIGEST.RANK", "digest", 0, 10, 500, 900, 2000)):
                 self.assertAlmostEqual(old, new, delta=30)
+
+
+class OverNodes(Scattering, ServerCase):
+    def test_merges_take_sources_from_other_nodes(self):
+        counts, digests = ([self.server.key_on(node, name) for node in self.server] for name in ("c", "d"))
+        for index, (sketch, digest) in enumerate(zip(counts, digests)):
+            self.check(OK, "CMS.INITBYDIM", sketch, 100000, 3)
+            self.client.call("CMS.INCRBY", sketch, "a", 10 ** index)
+            self.check(OK, "TDIGEST.CREATE", digest)
+            self.check(OK, "TDIGEST.ADD", digest, index)
+        self.check(number(1), "EXPIRE", counts[0], 1000)
+        self.check(OK, "CMS.MERGE", counts[0], 3, *counts, "WEIGHTS", 1, 2, 3)
+        self.check(OK, "TDIGEST.MERGE", digests[0], 2, *digests[1:])
+        self.assertEqual(plain(self.client.call("CMS.QUERY", counts[0], "a")), [321])
+        self.assertGreater(plain(self.client.call("TTL", counts[0])), 0)
+        self.assertEqual(plain(self.client.call("TDIGEST.BYRANK", digests[0], 0, 1, 2)), [b"0", b"1", b"2"])
 
 
 if __name__ == "__main__":
