@@ -100,12 +100,12 @@ static bool sample_add(struct gf_exec *x, struct gf_series *series, struct gf_sa
     const char *error = NULL;
     double old;
 
-    if (is_ignored(series, sample, last_ms)) {
+    if (policy == GF_SERIES_POLICIES)
+        policy = series->head.settings.policy;
+    if (policy == GF_SERIES_LAST && is_ignored(series, sample, last_ms)) {
         gf_reply_int(x->reply, last_ms);
         return false;
     }
-    if (policy == GF_SERIES_POLICIES)
-        policy = series->head.settings.policy;
     if (sample.time_ms < gf_series_floor_ms(series))
         error = GF_SERIES_ERROR("Timestamp is older than retention");
     else if (sample.time_ms <= last_ms && gf_series_find(series, sample.time_ms, &old))

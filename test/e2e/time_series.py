@@ -147,6 +147,11 @@ class Replies(Case):
         self.assertEqual(self.ask("TS.MADD a 1000 1 a 1005 11 a 1006 1 a 1007 12 a 1001 12"), [1000, 1000, 1006, 1007, 1001])
         self.assertEqual(facts(self.client, "a")["labels"], [[b"x", b"1"]])
 
+    def test_an_override_is_not_ignored(self):
+        self.ask("TS.CREATE a DUPLICATE_POLICY last", "TS.ADD a 10 5", "TS.ADD a 10 5 ON_DUPLICATE sum")
+        self.assertEqual(self.ask("TS.GET a"), [10, b"10"])
+        self.check_error("ERR TSDB: Error at upsert", "TS.ADD", "a", 10, 10, "ON_DUPLICATE", "block")
+
     def test_any_double_comes_back(self):
         chance = random.Random(1)
         values = [it for it in struct.unpack("600d", chance.randbytes(4800)) if abs(it) < float("inf")]
