@@ -107,7 +107,8 @@ bool gf_series_fetch_named(struct gf_calls *calls, const struct gf_series_reques
         gf_peeks_add(&heads, all[i].key, GF_PEEK_HEAD, GF_BYTES(""));
     are_found = gf_peeks_ask(&heads, calls);
     for (size_t i = 0; i < gf_peeks_count(&heads) && are_found; i++) {
-        (void)gf_peek_head(gf_peeks_at(&heads, i), &all[i].head);
+        if (gf_peeks_at(&heads, i)->status == GF_PEEK_FOUND)
+            are_found = gf_peek_head(&calls->exec, gf_peeks_at(&heads, i), &all[i].head);
         gf_exec_pause(&calls->exec, 1);
     }
     gf_peeks_deinit(&heads);

@@ -115,10 +115,10 @@ static bool links_confirm(struct gf_calls *calls, struct gf_series_head *head)
     struct gf_peeks others = {0};
 
     for (uint32_t i = 0; head->links && i < head->links->count; i++)
-        gf_peeks_add(&others, head->links->rules[i].key, GF_PEEK_HEAD, GF_BYTES(""));
+        gf_peeks_add(&others, head->links->rules[i].key, GF_PEEK_LINK, calls->exec.args->words[1]);
     has_answers = gf_peeks_ask(&others, calls);
     for (size_t i = gf_peeks_count(&others); has_answers && i-- > 0;) {
-        if (!gf_peek_confirms(gf_peeks_at(&others, i), !is_target, calls->exec.args->words[1]))
+        if (!gf_peek_confirms(gf_peeks_at(&others, i), !is_target))
             gf_series_link_remove(head, &head->links->rules[i]);
     }
     gf_peeks_deinit(&others);

@@ -87,7 +87,10 @@ static bool answer_save(struct gf_exec *x, const struct gf_series *series, char 
                         struct gf_bytes operand, struct gf_chain *answer)
 {
     struct gf_saver saver = {.chain = answer, .pace = &x->pace};
+    bool is_target = gf_series_is_target(&series->head);
 
+    if (question == GF_PEEK_LINK && gf_series_link_find(&series->head, is_target, operand))
+        gf_chain_append(answer, (struct gf_bytes){&(char){is_target}, 1});
     if (question == GF_PEEK_HEAD || question == GF_PEEK_FACTS)
         gf_series_head_save(&series->head, &saver);
     if (question == GF_PEEK_FACTS)
@@ -182,9 +185,10 @@ bool gf_peeks_ask(struct gf_peeks *peeks, struct gf_calls *calls)
     for (size_t i = 0; i < gf_peeks_count(peeks); i++) {
         struct gf_peek *it = gf_peeks_at(peeks, i);
 
-        it->status = GF_PEEK_MISSING;
-        if (!gf_calls_next(&rest, &it->answer) || it->answer.size == 0)
-            continue;
+        if (!gf_calls_next(&rest, &it->answer) || it->answer.size == 0) {
+            gf_reply_error(calls->exec.reply, GF_MSG_OOM);
+            return false;
+        }
         it->status = (uint8_t)it->answer.data[0];
         it->answer = gf_text_skip(it->answer, 1);
     }
@@ -207,23 +211,16 @@ bool gf_peek_is_found(struct gf_exec *x, const struct gf_peek *it)
     return it->status == GF_PEEK_FOUND;
 }
 
-bool gf_peek_head(const struct gf_peek *it, struct gf_series_head *ret_head)
+bool gf_peek_head(struct gf_exec *x, const struct gf_peek *it, struct gf_series_head *ret_head)
 {
     struct gf_loader loader = gf_series_loader(it->answer);
 
-    if (it->status == GF_PEEK_FOUND && gf_series_head_load(ret_head, &loader))
+    if (!gf_peek_is_found(x, it))
+        return false;
+    if (gf_series_head_load(ret_head, &loader))
         return true;
-    gf_series_head_deinit(ret_head);
+    gf_reply_error(x->reply, GF_MSG_OOM);
     return false;
-}
-
-bool gf_peek_confirms(const struct gf_peek *it, bool is_target, struct gf_bytes key)
-{
-    struct gf_series_head head = {0};
-    bool has_link = gf_peek_head(it, &head) && gf_series_link_find(&head, is_target, key);
-
-    gf_series_head_deinit(&head);
-    return has_link;
 }
 
 /* clang-format off */

@@ -9,12 +9,12 @@
 #include "modules/series/type.h"
 
 enum gf_peek_question {
-    GF_PEEK_HEAD = 'H',  /* as gf_series_head_save */
-    GF_PEEK_FACTS = 'F', /* the head, and gf_series_facts_save; with any operand, the blocks */
-    GF_PEEK_TOUCHED =
-        'T',              /* the targets that a sample at this time may concern; without one, all */
-    GF_PEEK_LATEST = 'L', /* the struct gf_sample of the rule for this target; or nothing */
-    GF_PEEK_ROWS = 'R',   /* the cells for this saved range */
+    GF_PEEK_HEAD = 'H',    /* as gf_series_head_save */
+    GF_PEEK_FACTS = 'F',   /* the head, and gf_series_facts_save; with any operand, the blocks */
+    GF_PEEK_LINK = 'K',    /* if it has a link to this key, a byte: whether it is the target */
+    GF_PEEK_TOUCHED = 'T', /* the targets that a sample at this time may concern; or all */
+    GF_PEEK_LATEST = 'L',  /* the struct gf_sample of the rule for this target; or nothing */
+    GF_PEEK_ROWS = 'R',    /* the cells for this saved range */
 };
 
 enum gf_peek_status { GF_PEEK_FOUND, GF_PEEK_MISSING, GF_PEEK_WRONG_TYPE, GF_PEEK_TOO_LARGE };
@@ -55,12 +55,15 @@ void gf_peeks_deinit(struct gf_peeks *peeks);
 /* gf_peek_is_found - answers the error if it is not. */
 bool gf_peek_is_found(struct gf_exec *x, const struct gf_peek *peek);
 
-/* gf_peek_head - into a zeroed head, which needs gf_series_head_deinit. It stays zeroed if there is
- * no such series. */
-bool gf_peek_head(const struct gf_peek *peek, struct gf_series_head *ret_head);
+/* gf_peek_head - into a zeroed head, which needs gf_series_head_deinit. false: there is none, which
+ * is answered. */
+bool gf_peek_head(struct gf_exec *x, const struct gf_peek *peek, struct gf_series_head *ret_head);
 
-/* gf_peek_confirms - it was a question for the head, and that has this link. */
-bool gf_peek_confirms(const struct gf_peek *peek, bool is_target, struct gf_bytes key);
+/* gf_peek_confirms - of a GF_PEEK_LINK: the series has the link, and is that end of it. */
+static inline bool gf_peek_confirms(const struct gf_peek *peek, bool is_target)
+{
+    return peek->answer.size == 1 && peek->answer.data[0] == is_target;
+}
 
 /* gf_series_facts_save - for TS.INFO: the count of samples, the memory, the first and last time,
  * and the count of blocks. `has_blocks` adds the two times, the count and the size of each. */

@@ -79,23 +79,17 @@ static void edit_unlink(const struct edit *edit, struct gf_series_rule *rule)
 }
 
 /* Answers the update for the target; or OK, if it needs none. */
-static void edit_take(const struct edit *edit, struct gf_series_rule *rule)
+static void edit_dues(const struct edit *edit, const struct gf_series_rule *rule)
 {
     struct gf_exec *x = edit->x;
     struct gf_chain update = {0};
 
-    if (rule->dues_count == 0) {
+    if (rule->dues_count == 0)
         gf_reply_ok(x->reply);
-        return;
-    }
-    if (x->reply->discard ||
-        gf_compaction_save(edit->series, rule, &(struct gf_saver){&update, &x->pace})) {
-        gf_compaction_settle(edit->series, rule);
-        gf_exec_changed(x, x->db, edit->place.key, GF_EVENT_MODULE, NULL);
+    else if (gf_compaction_save(edit->series, rule, &(struct gf_saver){&update, &x->pace}))
         gf_reply_bulk_chain(x->reply, &update);
-    } else {
+    else
         gf_reply_error(x->reply, GF_MSG_OOM);
-    }
     gf_chain_clear(&update);
 }
 
@@ -117,8 +111,11 @@ static void edit(struct gf_exec *x)
         edit_link(&it);
     } else if (rule && gf_bytes_is(verb, "UNLINK")) {
         edit_unlink(&it, rule);
-    } else if (rule && !is_target && gf_bytes_is(verb, "TAKE")) {
-        edit_take(&it, rule);
+    } else if (rule && !is_target && gf_bytes_is(verb, "DUES")) {
+        edit_dues(&it, rule);
+    } else if (rule && !is_target && gf_bytes_is(verb, "SETTLE")) {
+        gf_compaction_settle(it.series, rule);
+        edit_end(&it, NULL);
     } else if (rule && is_target && gf_bytes_is(verb, "PUT")) {
         gf_compaction_apply(it.series, gf_args_next(x->args), &x->pace);
         edit_end(&it, "ts.add:dest");
@@ -140,18 +137,21 @@ static struct gf_bytes edit_call(struct gf_calls *calls, struct gf_bytes key, co
     return calls->call(calls, words, 4 + count);
 }
 
-/* The write is answered, so an error has nobody to go to. */
+/* The write is answered, so an error has nobody to go to. The buckets then stay due. */
 static void rule_deliver(struct gf_calls *calls, const struct gf_peek *target)
 {
     struct gf_bytes source = target->operand, reply, update;
 
-    if (!gf_peek_confirms(target, true, source)) {
+    if (!gf_peek_confirms(target, true)) {
         (void)edit_call(calls, source, "UNLINK", target->key, NULL, 0);
         return;
     }
-    reply = edit_call(calls, source, "TAKE", target->key, NULL, 0);
-    if (gf_calls_next(&reply, &update))
-        (void)edit_call(calls, target->key, "PUT", source, &update, 1);
+    reply = edit_call(calls, source, "DUES", target->key, NULL, 0);
+    if (!gf_calls_next(&reply, &update))
+        return;
+    reply = edit_call(calls, target->key, "PUT", source, &update, 1);
+    if (gf_bytes_equal(reply, GF_BYTES("+OK\r\n")))
+        (void)edit_call(calls, source, "SETTLE", target->key, NULL, 0);
 }
 
 /* Many samples of one write have the same targets, and most often they follow each other. */
@@ -179,7 +179,7 @@ void gf_series_write_through(struct gf_calls *calls, struct gf_peeks *touched)
             struct gf_bytes key = gf_load_bytes(&keys);
 
             if (!is_recent(&targets, source->key, key))
-                gf_peeks_add(&targets, key, GF_PEEK_HEAD, source->key);
+                gf_peeks_add(&targets, key, GF_PEEK_LINK, source->key);
             gf_exec_pause(&calls->exec, 4);
         }
     }
@@ -200,8 +200,7 @@ struct ends {
     struct gf_calls *calls;
     const struct gf_bytes *keys;
     struct gf_series_head heads[ENDS];
-    struct gf_peeks
-        others; /* the heads of all that these are linked with; the operand says which */
+    struct gf_peeks others; /* a GF_PEEK_LINK for each link of these */
 };
 
 static bool ends_find(struct ends *ends)
@@ -212,10 +211,8 @@ static bool ends_find(struct ends *ends)
     for (uint32_t end = 0; end < ENDS; end++)
         gf_peeks_add(&both, ends->keys[end], GF_PEEK_HEAD, GF_BYTES(""));
     are_found = gf_peeks_ask(&both, ends->calls);
-    for (uint32_t end = 0; end < ENDS && are_found; end++) {
-        are_found = gf_peek_is_found(&ends->calls->exec, gf_peeks_at(&both, end));
-        (void)gf_peek_head(gf_peeks_at(&both, end), &ends->heads[end]);
-    }
+    for (uint32_t end = 0; end < ENDS && are_found; end++)
+        are_found = gf_peek_head(&ends->calls->exec, gf_peeks_at(&both, end), &ends->heads[end]);
     gf_peeks_deinit(&both);
     return are_found;
 }
@@ -226,7 +223,7 @@ static bool ends_find_others(struct ends *ends)
         const struct gf_series_links *links = ends->heads[end].links;
 
         for (uint32_t i = 0; links && i < links->count; i++)
-            gf_peeks_add(&ends->others, links->rules[i].key, GF_PEEK_HEAD, ends->keys[end]);
+            gf_peeks_add(&ends->others, links->rules[i].key, GF_PEEK_LINK, ends->keys[end]);
     }
     return gf_peeks_ask(&ends->others, ends->calls);
 }
@@ -245,8 +242,7 @@ static uint32_t end_of(const struct ends *ends, const struct gf_peek *other)
 
 static bool is_live(const struct ends *ends, const struct gf_peek *other)
 {
-    return gf_peek_confirms(other, !gf_series_is_target(&ends->heads[end_of(ends, other)]),
-                            other->operand);
+    return gf_peek_confirms(other, !gf_series_is_target(&ends->heads[end_of(ends, other)]));
 }
 
 static const char *ends_complaint(const struct ends *ends)
