@@ -38,13 +38,25 @@ static void due_add(struct gf_series_rule *rule, struct gf_period due)
     rule->dues[rule->dues_count++] = due;
 }
 
-/* A late sample makes its whole bucket count, as far as the retention has left it. */
+/* A rule needs each bucket that can still get a sample. TWA also looks before the open one. */
+static void rule_let_go(const struct gf_series *series, struct gf_series_rule *rule,
+                        int64_t open_ms)
+{
+    int64_t needed_ms = gf_time_min(start_of(rule, gf_series_floor_ms(series)),
+                                    open_ms - series->head.settings.retention_ms);
+
+    rule->since_ms = gf_time_max(rule->since_ms, needed_ms);
+}
+
+/* A sample before the rule's first makes its whole bucket count, as far as the retention has it. */
 static void rule_note_put(const struct gf_series *series, struct gf_series_rule *rule,
                           int64_t time_ms)
 {
     int64_t start_ms = start_of(rule, time_ms);
     int64_t open_ms = rule->open_ms >= 0 ? start_of(rule, rule->open_ms) : start_ms;
 
+    if (rule->dues_count == 0)
+        rule_let_go(series, rule, open_ms);
     if (start_ms < open_ms)
         due_add(rule, (struct gf_period){start_ms, start_ms});
     else if (start_ms > open_ms &&
@@ -135,15 +147,11 @@ bool gf_compaction_save(const struct gf_series *series, const struct gf_series_r
     return has_room;
 }
 
-void gf_compaction_settle(const struct gf_series *series, struct gf_series_rule *rule)
+void gf_compaction_settle(struct gf_series_rule *rule)
 {
-    int64_t needed_ms = start_of(rule, gf_time_max(rule->open_ms, 0));
-
     gf_free(GF_MEMORY_DATA, rule->dues);
     rule->dues = NULL;
     rule->dues_count = 0;
-    rule->since_ms =
-        gf_time_max(rule->since_ms, gf_time_min(needed_ms, gf_series_floor_ms(series)));
 }
 
 static void period_replace(struct gf_series *target, struct gf_period period,

@@ -31,7 +31,7 @@ bool gf_compaction_save(const struct gf_series *series, const struct gf_series_r
                         struct gf_saver *saver);
 
 /* gf_compaction_settle - the target has got them. */
-void gf_compaction_settle(const struct gf_series *series, struct gf_series_rule *rule);
+void gf_compaction_settle(struct gf_series_rule *rule);
 
 /* gf_compaction_apply - such an update, to the target. Any bytes may come. */
 void gf_compaction_apply(struct gf_series *target, struct gf_bytes update, struct gf_pace *pace);

@@ -114,7 +114,7 @@ static void edit(struct gf_exec *x)
     } else if (rule && !is_target && gf_bytes_is(verb, "DUES")) {
         edit_dues(&it, rule);
     } else if (rule && !is_target && gf_bytes_is(verb, "SETTLE")) {
-        gf_compaction_settle(it.series, rule);
+        gf_compaction_settle(rule);
         edit_end(&it, NULL);
     } else if (rule && is_target && gf_bytes_is(verb, "PUT")) {
         gf_compaction_apply(it.series, gf_args_next(x->args), &x->pace);

@@ -171,6 +171,11 @@ class Replies(Case):
         self.assertLess(self.ask("MEMORY USAGE a"), 4000)
         self.check_error("ERR TSDB: When a series has compactions", "TS.DEL", "a", 9095, 9096)
 
+    def test_a_late_sample_joins_its_whole_bucket(self):
+        self.ask("TS.CREATE a RETENTION 10", "TS.CREATE b", "TS.CREATERULE a b AGGREGATION count 1000")
+        self.client.pipeline([("TS.ADD", "a", time, 1) for time in (*range(0, 2004, 2), 1995)])
+        self.assertEqual(self.ask("TS.RANGE b - +"), [[0, b"500"], [1000, b"501"]])
+
     def test_a_rule_needs_both_of_its_ends(self):
         self.ask("TS.CREATE a", "TS.CREATE b", "TS.CREATERULE a b AGGREGATION sum 10", "COPY a copy")
         self.client.call("RESTORE", "restored", 0, self.ask("DUMP a"))
