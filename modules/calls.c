@@ -1,11 +1,30 @@
-/* Reading the replies of calls. They may come from other nodes. See calls.h. */
+/* Which calls can be made, and reading their replies, which may come from other nodes. */
 #include "modules/calls.h"
 
 #include <stdio.h>
 
 #include "core/text.h"
+#include "modules/registry.h"
+#include "modules/row.h"
+#include "modules/trait.h"
 
 #define ERROR_SIZE_MAX 512
+
+const struct gf_command *gf_calls_row(const struct gf_registry *registry,
+                                      const struct gf_command *caller, const struct gf_bytes *words,
+                                      uint32_t count)
+{
+    const struct gf_command *container;
+    const struct gf_command *row = gf_registry_find_words(registry, words, count, &container);
+
+    if (!row || !gf_command_arity_ok(row, count) || !gf_command_has_keys(row) ||
+        (row->flags & GF_HOME) || (row->traits & GF_RUNS_SCRIPT) ||
+        (row->flags & ~caller->flags & GF_WRITE))
+        return NULL;
+    if (gf_command_may_call(row, words, count) && !(row->more_flags & GF_CALLS_IF_LINKED))
+        return NULL;
+    return row;
+}
 
 bool gf_calls_check(struct gf_calls *calls, struct gf_bytes reply)
 {

@@ -30,8 +30,8 @@ enum gf_calls_flag {
 
 struct gf_calls {
     struct gf_exec exec; /* with `args`, `reply`, `command`, `now_ms`, `db` and `pace` */
-    /* Runs a command that has keys, in the same database. Returns its reply in RESP2, valid
-     * until the next call. That is empty once the transaction has failed. */
+    /* Runs a command that has keys, in the same database. It makes no calls of its own. Returns its
+     * reply in RESP2, valid until the next call. That is empty once the transaction has failed. */
     struct gf_bytes (*call)(struct gf_calls *calls, const struct gf_bytes *words, uint32_t count);
     /* Runs the request itself like any command, with keyspaces. That answers it. */
     void (*run_plain)(struct gf_calls *calls);
@@ -51,6 +51,13 @@ bool gf_calls_check(struct gf_calls *calls, struct gf_bytes reply);
 /* gf_calls_next - takes the next bulk string off a reply that is one, or an array of them. false:
  * there is none. */
 bool gf_calls_next(struct gf_bytes *rest, struct gf_bytes *ret_string);
+
+/* ---- the server's side ----------------------------------------------------------------------- */
+
+/* gf_calls_row - the row that runs these words; NULL if `caller` cannot call it so. */
+const struct gf_command *gf_calls_row(const struct gf_registry *registry,
+                                      const struct gf_command *caller, const struct gf_bytes *words,
+                                      uint32_t count);
 
 /* gf_command_may_call - by its words alone. */
 static inline bool gf_command_may_call(const struct gf_command *row, const struct gf_bytes *words,

@@ -81,6 +81,30 @@ class Observer(unittest.TestCase):
                 self.assertTrue(client.call("MODULE", "LOAD", module).is_error())
 
 
+class Calls(unittest.TestCase):
+    def test_a_command_reaches_keys_that_it_does_not_name(self):
+        module, names = os.path.join(FOLDER, "alias.so"), [f"counter{index}" for index in range(8)]
+        options = ("--durability", "async", "--load-module", module)
+        build(module, shutil.copy(os.path.join(os.path.dirname(SOURCE), "alias.c"), FOLDER))
+        with Server(binary(), *options, cores=2) as server:
+            with server.client() as client:
+                for name in names:
+                    run_it = ("ALIAS.RUN", "alias", "INCRBY", 2)
+                    replies = client.pipeline([("SET", "alias", name), run_it, ("MULTI",), run_it, ("EXEC",),
+                                               ("EVAL", "return redis.call(unpack(ARGV))", 0, *run_it)])
+                    self.assertEqual([plain(replies[at]) for at in (1, 4, 5)], [2, [4], 6])
+                self.assertEqual(sorted(plain(client.call("ALIAS.KEYS", "c*"))), [it.encode() for it in names])
+                for words in ("NOSUCH",), ("GET", "more"), ("ECHO",), ("OBJECT",), ("WATCH",), ("EVAL", 0):
+                    self.assertIn(b"cannot call", client.call("ALIAS.RUN", "alias", *words).value, words)
+                self.assertFalse([it for it in plain(client.call("COMMAND", "LIST")) if it.startswith(b"ts._")])
+                client.pipeline([("ACL", "SETUSER", "one", "on", "nopass", "~counter1", "+@all"), ("AUTH", "one", "any")])
+                self.assertEqual(plain(client.call("ALIAS.KEYS", "*")), [b"counter1"])
+            server.end()
+            server.restart(*options)
+            with server.client() as client:
+                self.assertEqual(plain(client.call("MGET", *names)), [b"6"] * len(names))
+
+
 class Loaded(ServerCase):
     """At start."""
     options = ("--load-module", TALLY)

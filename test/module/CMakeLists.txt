@@ -6,6 +6,9 @@ target_include_directories(tally PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)
 add_library(recent MODULE recent.c)
 target_include_directories(recent PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)
 
+add_library(alias MODULE alias.c)
+target_include_directories(alias PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)
+
 add_library(fault MODULE fault.c)
 set_target_properties(fault PROPERTIES PREFIX "")
 target_include_directories(fault PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)

@@ -2,7 +2,6 @@
 #include "shards/execution/scripts/compound.h"
 
 #include "core/text.h"
-#include "modules/registry.h"
 #include "modules/trait.h"
 #include "shards/base/partitions/keys.h"
 #include "shards/execution/clients/permit.h"
@@ -71,32 +70,29 @@ static void call_run(struct gf_compound *compound, struct gf_call *call)
         batch->hold.may_restart = false;
 }
 
-struct gf_bytes gf_compound_call(struct gf_compound *compound, const struct gf_bytes *words,
-                                 uint32_t count)
+static struct gf_bytes calls_call(struct gf_calls *calls, const struct gf_bytes *words,
+                                  uint32_t count)
 {
+    struct gf_compound *compound = gf_compound_of(&calls->exec);
     const struct gf_command *caller = compound->call->command;
     struct gf_chain chain = {0};
     struct gf_call call = {
-        .command = gf_registry_find(compound->batch->hold.worker->plugins->registry, words[0]),
+        .command =
+            gf_calls_row(compound->batch->hold.worker->plugins->registry, caller, words, count),
         .words = words,
         .words_count = count,
         .caller = gf_call_caller(compound->batch, compound->call->caller.db, 2, GF_BUDGET_CLIENT),
         .reply = &chain,
     };
 
-    GF_ASSERT(call.command && gf_command_arity_ok(call.command, count));
+    if (!call.command)
+        return GF_BYTES("-ERR this command cannot call that one with these arguments\r\n");
     call.caller.one_core = false;
     call.caller.tracks &= (caller->flags & GF_READ) && gf_command_has_keys(caller);
     call_run(compound, &call);
     gf_buf_deinit(&compound->result);
     result_take(compound, &chain);
     return compound->verdict == GF_TXN_GO ? gf_buf_bytes(&compound->result) : GF_BYTES("");
-}
-
-static struct gf_bytes calls_call(struct gf_calls *calls, const struct gf_bytes *words,
-                                  uint32_t count)
-{
-    return gf_compound_call(gf_compound_of(&calls->exec), words, count);
 }
 
 static void calls_run_plain(struct gf_calls *calls)

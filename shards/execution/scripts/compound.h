@@ -47,13 +47,6 @@ static inline struct gf_compound *gf_compound_of(struct gf_exec *x)
     return gf_container(x, struct gf_compound, calls.exec);
 }
 
-/* gf_compound_call - runs a command on some of its keys, whatever the user's rights are.
- *
- * Returns    the reply in RESP2, valid until the next call; empty if the transaction has failed
- */
-struct gf_bytes gf_compound_call(struct gf_compound *compound, const struct gf_bytes *words,
-                                 uint32_t count);
-
 /* gf_compound_begin_effects - before its first effect outside the server: from now on the job does
  * not begin again. false: the transaction has failed. */
 bool gf_compound_begin_effects(struct gf_compound *compound);

@@ -54,7 +54,7 @@ static void migration_fail(struct migration *m, enum gf_message_id id)
 /* Returns the reply; empty after an error, which is noted. */
 static struct gf_bytes own_call(struct migration *m, const struct gf_bytes *words, uint32_t count)
 {
-    struct gf_bytes result = gf_compound_call(m->compound, words, count);
+    struct gf_bytes result = m->compound->calls.call(&m->compound->calls, words, count);
 
     if (result.size == 0)
         migration_fail(m, GF_MSG_MIGRATE_CUT);
