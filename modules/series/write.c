@@ -220,11 +220,15 @@ static void madd_one(struct gf_exec *x)
     struct gf_sample sample;
     const char *error = sample_parse(x, &sample);
     struct gf_series *series = error ? NULL : gf_series_of(gf_place_find(x, &place));
+    char time[GF_I64_TEXT_MAX];
 
-    if (!series)
+    if (!series) {
         gf_reply_error_text(x->reply, error ? error : NOT_A_SERIES);
-    else if (sample_add(x, series, sample, GF_SERIES_POLICIES))
+    } else if (sample_add(x, series, sample, GF_SERIES_POLICIES)) {
+        GF_EXEC_DID(x, GF_BYTES("TS.ADD"), place.key, {time, gf_i64_format(time, sample.time_ms)},
+                    x->args->words[x->args->index - 1]);
         gf_exec_changed(x, x->db, place.key, GF_EVENT_MODULE, "ts.add");
+    }
 }
 
 static void madd(struct gf_exec *x)

@@ -193,6 +193,16 @@ class Values(Case):
         self.assertEqual([entries[1]["json"], entries[3]["command"], entries[5]["expires"], entries[8]["value"]],
                          ["[1,2]", command("SADD k 3"), str(FAR_MS), ""])
 
+    def test_samples_and_the_steps_of_a_rule(self):
+        self.send("TS.CREATE k1", "TS.CREATE k2", "TS.CREATERULE k1 k2 AGGREGATION sum 10", "TS.ADD k1 1 1",
+                  "TS.MADD k1 2 1 k1 * 3")
+        by_key = self.check_events({"k1": "ts.create ts.createrule:src ts.add ts.add ts.add",
+                                    "k2": "ts.create ts.createrule:dest ts.add:dest"})
+        self.assertEqual([list(map(detail_of, it)) for it in (by_key["k1"][1:3], by_key["k2"][1:])],
+                         [["dump", "command"], ["dump", "dump"]])
+        self.assertEqual([it["command"] for it in by_key["k1"][3:5]],
+                         [command("TS.ADD k1 2 1"), command(f"TS.ADD k1 {by_key['k1'][4]['time']} 3")])
+
     def test_a_deadline_in_the_past(self):
         for write in "SET k 2 PXAT 1", "MSETEX 1 k 2 PXAT 1", "GETEX k PXAT 1", "PEXPIREAT k 1":
             self.send("SET k 1", write)

@@ -4,6 +4,7 @@
 #include <ctype.h>
 
 #include "core/text.h"
+#include "modules/calls.h"
 #include "modules/registry.h"
 #include "modules/subkeys.h"
 #include "shards/base/partitions/keys.h"
@@ -25,11 +26,17 @@ struct change_head {
     size_t key_size, event_size, said_size;
 };
 
+static bool is_internal(const struct gf_exec *x)
+{
+    return x->command && (x->command->more_flags & GF_INTERNAL);
+}
+
 /* Its words do the same to any copy of its key. Only go-fish knows the edits of a link. */
 static bool is_repeatable(const struct gf_exec *x)
 {
     return x->command && gf_command_has_one_key(x->command) && !x->reply->failed &&
-           !(x->command->flags & (GF_SEEDED | GF_ADMIN)) && !gf_command_is_strict(x->command);
+           !is_internal(x) && !(x->command->flags & (GF_SEEDED | GF_ADMIN)) &&
+           !gf_command_is_strict(x->command);
 }
 
 /* ---- the sink -------------------------------------------------------------------------------- */
@@ -76,7 +83,7 @@ static bool is_xadd(const struct gf_exec *x)
     return x->command && gf_bytes_is(gf_bytes_of(x->command->name), "XADD");
 }
 
-/* An XADD without an event is a repeat that IDMP has only counted. */
+/* Without an event, an internal command only keeps books, and an XADD is a repeat under IDMP. */
 static void sink_take(struct gf_event_sink *sink, const struct gf_event *event)
 {
     struct gf_capture *capture = capture_of(sink, event->x);
@@ -84,7 +91,7 @@ static void sink_take(struct gf_event_sink *sink, const struct gf_event *event)
     if (!capture)
         return;
     if (event->db == 0 && gf_hints_covering(capture->cause.worker, event->key) != 0 &&
-        (event->name || !is_xadd(event->x)))
+        (event->name || !(is_xadd(event->x) || is_internal(event->x))))
         change_note(capture, event);
     capture->said.size = 0;
 }
