@@ -33,7 +33,7 @@
 #define POP "both sites could hand out the same element: link them with ALLOW-RACES to accept that"
 
 #define OPTIONS_MAX 16 /* words after the pairs of MSETEX */
-#define MSET_WORDS 192 /* of JSON.MSET, searched before each key for the same key */
+#define MSET_WORDS 192 /* of JSON.MSET or TS.MADD, searched before a key for itself */
 /* The defaults of BF.INSERT: */
 #define FILTER_ERROR_RATE 0.01
 #define FILTER_CAPACITY 100
@@ -172,8 +172,9 @@ static const char *check_growth(struct gf_site_key *key, const struct gf_site_wr
     const struct gf_object *object = gf_site_find_key(key, GF_SITE_DATA);
     bool is_mset = strcmp(write->row->name, "JSON.MSET") == 0;
     bool is_set = is_mset || strcmp(write->row->name, "JSON.SET") == 0;
-    uint32_t first = is_mset && write->key_at > MSET_WORDS ? write->key_at - MSET_WORDS : 2;
-    uint32_t end = is_mset ? write->key_at + 3 : write->count;
+    bool has_triples = is_mset || strcmp(write->row->name, "TS.MADD") == 0;
+    uint32_t first = has_triples && write->key_at > MSET_WORDS ? write->key_at - MSET_WORDS : 2;
+    uint32_t end = has_triples ? write->key_at + 3 : write->count;
     size_t size = moved_size(write);
 
     if (write_moves_element(write) && gf_bytes_equal(write->words[1], key->name))
@@ -185,7 +186,7 @@ static const char *check_growth(struct gf_site_key *key, const struct gf_site_wr
     for (uint32_t i = first; i < end; i++) {
         struct gf_bytes word = gf_site_word(write, i);
 
-        if (is_mset && !gf_bytes_equal(gf_site_word(write, i - (i - 1) % 3), key->name))
+        if (has_triples && !gf_bytes_equal(gf_site_word(write, i - (i - 1) % 3), key->name))
             continue;
         if (is_set && i % 3 == 2 && (gf_bytes_is(word, "$") || gf_bytes_is(word, ".")))
             size = 0; /* the path is the root */

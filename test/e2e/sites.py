@@ -54,6 +54,7 @@ class Merges(Linked):
         ("RPUSH K a b", "LPOP K; LPUSH K x", "LPOP K; LINSERT K BEFORE b y", "LLEN K", 3),
         ("RPUSH K a b c", "LREM K 1 b", "LINSERT K AFTER a y", "LRANGE K 0 -1", [b"a", b"y", b"c"]),
         ("ARSET K 0 a", "ARSET K 1 b", "ARSET K 2 c", "ARGETRANGE K 0 2", [b"a", None, b"c"]),
+        ("TS.ADD K 1 1", "TS.ADD K 2 2", "TS.MADD K 3 3", "TS.RANGE K - +", [[1, b"1"], [3, b"3"]]),
         ("DEL K", "SETBIT K 1 1", "SETBIT K 70 1", "BITCOUNT K", 2),
         ("DEL K", "PFADD K a b", "PFADD K b c", "PFCOUNT K", 3),
         ("DEL K", "BF.ADD K a", "BF.MADD K b c", "BF.MEXISTS K a b c", [1, 1, 1]),
@@ -298,6 +299,11 @@ class Refused(Linked):
         self.refuses(self.east, ("RPUSH", "s:a", bytes(2 << 20)), "1 MiB")
         self.refuses(self.east, ("JSON.SET", "s:a", "$", '"' + "x" * (2 << 20) + '"'), "1 MiB")
         self.refuses(self.east, ("FEED.CREATE", "s:feed"), "link|site")
+
+    def test_samples_of_other_series_do_not_count(self):
+        write(self.east, "TS.CREATE s:series; TS.CREATE series")
+        samples = [word for time in range(1100) for word in ("series", time, "0" * 1000)]
+        self.assertEqual(self.east.ask("TS.MADD", "s:series", 7, 1, *samples)[0], 7)
 
     def test_other_keys_and_databases_are_free(self):
         write(self.east, "SETNX free 1; WATCH free; SELECT 1; WATCH s:x; FLUSHDB; SWAPDB 1 2; XADD s:x * a 1")
