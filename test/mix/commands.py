@@ -31,6 +31,7 @@ def is_left_out(plan, template):
     return (not template or plan.without and re.search(plan.without, template)
             or (plan.follower or plan.source) and re.search(r"JSON\.|BF\.|FT\.SUG|\bTS\.", template)
             or (plan.follower or plan.source) and re.search("@[CDFKv]", template)   # sketches and vector sets
+            or plan.feed and "TS.CREATERULE" in template   # the copy would run the rule once more
             or plan.follower and template.startswith("AR")   # they need export-rdb-version 14
             or (plan.follower or plan.source) and re.search("SPEXPIRE|SADDEX", template)   # no RDB form
             or plan.source and re.search("DUE|MOVEM|ZMOVE|SUNIONCARD|MAXSIZE", template)   # newer than Redis 8.8

@@ -14,7 +14,7 @@ from support.fixture import eventually
 from support.server import COLD_OPTIONS
 from templates import INDEXES
 
-TYPES = "snlehzgpjbuvCDFK"   # a link refuses streams and trees
+TYPES = "snlehzgpjbuvtaCDFK"   # a link refuses streams and trees
 PREFIXES = tuple(f"{kind}:" for kind in TYPES)
 DRIFT = 150             # as Plan.drift, but slow enough that the sites meet on a key
 NEVER_MS = 3600000      # a key that lives longer does not expire during the checks
