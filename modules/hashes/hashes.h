@@ -74,6 +74,11 @@ static inline void gf_hash_note(const struct gf_hash *hash, struct gf_buf *field
     gf_subkeys_note(hash->x, GF_EVENT_FIELDS, fields, field);
 }
 
+/* gf_hash_reply_random, gf_hash_reply_random_one - what HRANDFIELD answers with a count, which is
+ * above INT64_MIN, and without one. They may postpone the command. */
+void gf_hash_reply_random(const struct gf_hash *hash, int64_t wanted, bool with_values);
+void gf_hash_reply_random_one(const struct gf_hash *hash);
+
 enum gf_hash_walk_form {
     GF_HASH_WALK_PLAIN,   /* small, and nothing else */
     GF_HASH_WALK_COLUMNS, /* small, in columns */

@@ -350,7 +350,7 @@ static uint64_t random_length(const struct gf_hash *hash, uint64_t count, int64_
     return (uint64_t)wanted < count / DRAW_SHARE && !rare ? (uint64_t)wanted : fields_passed(hash);
 }
 
-static void random_fields(const struct gf_hash *hash, int64_t wanted, bool with_values)
+void gf_hash_reply_random(const struct gf_hash *hash, int64_t wanted, bool with_values)
 {
     uint64_t count = gf_hash_count(hash);
     bool is_dict = hash->object && (hash->object->flags & GF_OBJECT_POINTER) != 0;
@@ -371,22 +371,19 @@ static void random_fields(const struct gf_hash *hash, int64_t wanted, bool with_
                        with_values);
 }
 
-static void random_one(struct gf_exec *x, struct gf_bytes key)
+void gf_hash_reply_random_one(const struct gf_hash *hash)
 {
+    struct gf_exec *x = hash->x;
+    uint64_t count = gf_hash_count(hash);
     struct gf_dict_entry entry;
-    struct gf_hash hash;
-    uint64_t count;
 
-    if (!gf_hash_find(x, key, &hash))
-        return;
-    count = gf_hash_count(&hash);
-    if (gf_exec_is_long(x, random_length(&hash, count, 1)))
+    if (gf_exec_is_long(x, random_length(hash, count, 1)))
         return;
     if (count == 0) {
         gf_reply_null(x->reply);
         return;
     }
-    field_any(&hash, count, &x->seed, &entry);
+    field_any(hash, count, &x->seed, &entry);
     gf_packed_reply(x->reply, &entry.key);
 }
 
@@ -420,11 +417,12 @@ static void hrandfield(struct gf_exec *x)
     bool with_values;
 
     if (gf_args_left(x->args) == 0) {
-        random_one(x, key);
+        if (gf_hash_find(x, key, &hash))
+            gf_hash_reply_random_one(&hash);
         return;
     }
     if (random_read(x, &wanted, &with_values) && gf_hash_find(x, key, &hash))
-        random_fields(&hash, wanted, with_values);
+        gf_hash_reply_random(&hash, wanted, with_values);
 }
 
 /* clang-format off */

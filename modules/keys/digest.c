@@ -413,7 +413,7 @@ static bool packed_part(struct run *run, const struct gf_object *object)
                                                       .expire_ms = entry.expire_ms},
                               NULL);
     } else {
-        for (gf_set_walk_init(&members, object, 0); gf_set_walk_next(&members, &entry.key);)
+        for (gf_set_walk_init(&members, object, NULL); gf_set_walk_next(&members, &entry.key);)
             (void)gf_dict_put(&dict, gf_packed_text(&entry.key, key), NULL, NULL);
     }
     has_more = dict_part(run, &dict);

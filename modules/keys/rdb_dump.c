@@ -67,7 +67,7 @@ static uint32_t set_dump(const struct gf_object *object, struct gf_rdb_collectio
         ((const struct gf_dict *)gf_object_pointer(object))->expiring_count > 0)
         return 0;
     collection_begin(out, GF_RDB_SET, gf_set_count(object, 0));
-    gf_set_walk_init(&walk, object, 0);
+    gf_set_walk_init(&walk, object, NULL);
     while (gf_set_walk_next(&walk, &member))
         gf_rdb_collection_add(out, &(struct gf_rdb_element){.text = gf_packed_text(&member, text)});
     return GF_RDB_VERSION_DUMP;

@@ -100,13 +100,13 @@ static void range_of(const struct gf_sort_order *order, uint64_t total, uint64_t
     *ret_count = left;
 }
 
-static bool load_set(struct gf_object *object, uint64_t now_ms, struct gf_sort_items *items)
+static bool load_set(struct gf_exec *x, struct gf_object *object, struct gf_sort_items *items)
 {
     char text[GF_PACKED_TEXT_MAX];
     struct gf_packed_view member;
     struct gf_set_walk walk;
 
-    gf_set_walk_init(&walk, object, now_ms);
+    gf_set_walk_init(&walk, object, x);
     while (gf_set_walk_next(&walk, &member)) {
         if (!gf_sort_items_add(items, gf_packed_text(&member, text)))
             return false;
@@ -225,7 +225,7 @@ bool gf_sort_items_load(struct gf_exec *x, struct gf_object *object,
     collection_open(object, x->now_ms, &collection);
     range_of(order, collection.count, ret_first, ret_count);
     if (collection.type == GF_TYPE_SET)
-        return load_set(object, x->now_ms, items);
+        return load_set(x, object, items);
     if (!order->unsorted) /* all of them: even those that are not wanted must be numbers */
         return load_range(&collection, 0, collection.count, false, items);
     if (!load_range(&collection, *ret_first, *ret_count, order->descending, items))

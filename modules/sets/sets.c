@@ -75,7 +75,7 @@ uint64_t gf_set_digest(const struct gf_object *object, uint64_t seed, uint64_t n
     uint64_t sum = 0;
 
     if (!gf_set_is_table(object)) {
-        for (gf_set_walk_init(&small, object, 0); gf_set_walk_next(&small, &entry.key);)
+        for (gf_set_walk_init(&small, object, NULL); gf_set_walk_next(&small, &entry.key);)
             sum += member_digest(&entry, seed);
         return sum;
     }

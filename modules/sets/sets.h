@@ -77,17 +77,20 @@ struct gf_set_walk {
     const char *at; /* the next packed member */
     const char *end;
     struct gf_dict_walk dict;
-    uint64_t now_ms;
+    struct gf_exec *x;
 };
 
-/* gf_set_walk_init - of NULL, too: nothing. */
-void gf_set_walk_init(struct gf_set_walk *walk, const struct gf_object *object, uint64_t now_ms);
+/* gf_set_walk_init - of NULL, too: nothing.
+ *
+ * x          may pause while expired members are passed. NULL: they are walked, too
+ */
+void gf_set_walk_init(struct gf_set_walk *walk, const struct gf_object *object, struct gf_exec *x);
 /* gf_set_walk_next - false at the end. */
 bool gf_set_walk_next(struct gf_set_walk *walk, struct gf_packed_view *ret_member);
 
-/* gf_set_random - a member, each with the same probability. seed moves on. Not of NULL. Where
- * members expire, copies of the set may choose differently. */
-void gf_set_random(const struct gf_object *object, uint64_t now_ms, uint64_t *seed,
+/* gf_set_random - a member, each with the same probability. seed moves on. Not of NULL, and
+ * not of a set whose members expire. */
+void gf_set_random(const struct gf_object *object, uint64_t *seed,
                    struct gf_packed_view *ret_member);
 
 /* Changing. Nothing here tells of the change (gf_exec_changed). */

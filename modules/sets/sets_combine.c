@@ -23,7 +23,7 @@ struct sources {
     const struct gf_object **objects; /* inside, or owned; NULL: an empty set */
     uint32_t count;
     uint64_t hash_seed; /* for a table of their members */
-    uint64_t now_ms;
+    struct gf_exec *x;
     const struct gf_object *inside[SOURCES_INSIDE];
 };
 
@@ -38,7 +38,7 @@ static bool sources_read(struct gf_exec *x, struct sources *sources, uint32_t co
 {
     sources->objects = sources->inside;
     sources->count = count;
-    sources->now_ms = x->now_ms;
+    sources->x = x;
     sources->hash_seed = gf_keyspace_context_of(x->keyspace)->hash_seed;
     if (count > SOURCES_INSIDE)
         sources->objects = gf_alloc_try(GF_MEMORY_OTHER, count * sizeof(*sources->objects));
@@ -98,7 +98,7 @@ static bool all_have(const struct sources *sources, uint32_t first,
                      const struct gf_packed_view *member)
 {
     for (uint32_t i = first; i < sources->count; i++) {
-        if (!gf_set_has_view(sources->objects[i], member, sources->now_ms))
+        if (!gf_set_has_view(sources->objects[i], member, sources->x->now_ms))
             return false;
     }
     return true;
@@ -108,7 +108,7 @@ static bool any_has(const struct sources *sources, uint32_t first, uint32_t last
                     const struct gf_packed_view *member)
 {
     for (uint32_t i = first; i < last; i++) {
-        if (gf_set_has_view(sources->objects[i], member, sources->now_ms))
+        if (gf_set_has_view(sources->objects[i], member, sources->x->now_ms))
             return true;
     }
     return false;
@@ -122,7 +122,7 @@ static void intersect(const struct sources *sources, struct result *result)
     bool more = true;
 
     qsort((void *)sources->objects, sources->count, sizeof(*sources->objects), by_count);
-    gf_set_walk_init(&walk, sources->objects[0], sources->now_ms);
+    gf_set_walk_init(&walk, sources->objects[0], sources->x);
     while (more && gf_set_walk_next(&walk, &member)) {
         if (all_have(sources, 1, &member))
             more = result_take(result, &member);
@@ -137,7 +137,7 @@ static void unite(const struct sources *sources, struct result *result)
     bool more = true;
 
     for (uint32_t i = 0; i < sources->count && more; i++) {
-        gf_set_walk_init(&walk, sources->objects[i], sources->now_ms);
+        gf_set_walk_init(&walk, sources->objects[i], sources->x);
         while (more && gf_set_walk_next(&walk, &member)) {
             if (result->dict || !any_has(sources, 0, i, &member))
                 more = result_take(result, &member);
@@ -152,7 +152,7 @@ static bool others_collect(const struct sources *sources, struct gf_dict *dict,
                            struct gf_pace *pace)
 {
     const struct sources others = {
-        .objects = sources->objects + 1, .count = sources->count - 1, .now_ms = sources->now_ms};
+        .objects = sources->objects + 1, .count = sources->count - 1, .x = sources->x};
     struct result result = {.dict = dict, .limit = UINT64_MAX, .pace = pace};
     /* NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): there is at least one source */
     uint64_t first_count = gf_set_count(sources->objects[0], 0);
@@ -178,7 +178,7 @@ static void subtract(const struct sources *sources, struct result *result)
 
     gf_dict_init(&others, GF_DICT_KEYS, sources->hash_seed);
     is_collected = others_collect(sources, &others, result->pace);
-    gf_set_walk_init(&walk, sources->objects[0], sources->now_ms);
+    gf_set_walk_init(&walk, sources->objects[0], sources->x);
     while (more && gf_set_walk_next(&walk, &member)) {
         if (is_collected ? !gf_dict_find(&others, gf_packed_text(&member, text), NULL)
                          : !any_has(sources, 1, sources->count, &member))

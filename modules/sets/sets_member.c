@@ -95,7 +95,7 @@ static void smembers(struct gf_exec *x)
     if (!gf_set_find(x, &set) || gf_exec_is_long(x, gf_set_count(set.object, 0)))
         return;
     gf_reply_set(x->reply, gf_set_count(set.object, x->now_ms));
-    gf_set_walk_init(&walk, set.object, x->now_ms);
+    gf_set_walk_init(&walk, set.object, x);
     while (gf_set_walk_next(&walk, &member)) {
         gf_packed_reply(x->reply, &member);
         gf_exec_pause(x, gf_packed_steps(&member));
@@ -195,7 +195,7 @@ static uint64_t scan_part(struct scan *scan, const struct gf_object *object, uin
 
     if (gf_set_is_table(object))
         return gf_dict_scan(gf_object_pointer(object), cursor, scan->wanted, scan_visit, scan);
-    gf_set_walk_init(&walk, object, scan->x->now_ms);
+    gf_set_walk_init(&walk, object, scan->x);
     while (gf_set_walk_next(&walk, &member))
         scan_member(scan, &member);
     return 0;

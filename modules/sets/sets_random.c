@@ -20,7 +20,7 @@ static void set_reply(struct gf_exec *x, const struct gf_object *object)
     struct gf_packed_view member;
     struct gf_set_walk walk;
 
-    gf_set_walk_init(&walk, object, x->now_ms);
+    gf_set_walk_init(&walk, object, x);
     while (gf_set_walk_next(&walk, &member))
         member_reply(x, &member);
 }
@@ -47,15 +47,14 @@ static bool pop_prepare(struct gf_exec *x, struct gf_set *set, uint64_t count)
     return true;
 }
 
-static struct gf_packed_view member_choose(struct gf_exec *x, const struct gf_object *object,
-                                           uint64_t *seed)
+static struct gf_packed_view member_choose(const struct gf_object *object, uint64_t *seed)
 {
     struct gf_dict_entry entry;
 
     if (gf_object_goes(object))
         gf_dict_class_random(gf_object_pointer(object), seed, &entry);
     else
-        gf_set_random(object, x->now_ms, seed, &entry.key);
+        gf_set_random(object, seed, &entry.key);
     return entry.key;
 }
 
@@ -67,7 +66,7 @@ static void pop_one(struct gf_exec *x, struct gf_set *set, uint64_t *seed)
     struct gf_bytes bytes;
     bool removed;
 
-    member = member_choose(x, set->object, seed);
+    member = member_choose(set->object, seed);
     gf_packed_reply(x->reply, &member);
     bytes = gf_packed_text(&member, text);
     /* What is in the set's own memory moves while it is removed. */
@@ -108,7 +107,7 @@ static bool choose(struct gf_exec *x, const struct gf_object *object, uint64_t l
     struct gf_packed_view member;
 
     while (gf_dict_count(chosen) < left) {
-        gf_set_random(object, x->now_ms, &seed, &member);
+        gf_set_random(object, &seed, &member);
         if (gf_dict_put(chosen, gf_packed_text(&member, text), NULL, NULL) == GF_DICT_NO_MEMORY)
             return false;
         gf_exec_pause(x, 1);
@@ -235,6 +234,8 @@ static void spop(struct gf_exec *x)
 
 /* ---- SRANDMEMBER ---------------------------------------------------------------------------- */
 
+/* Where members expire, HRANDFIELD's functions choose: they cope with few that are alive. */
+
 /* Any member each time, the same ones again perhaps. */
 static void answer_repeated(struct gf_exec *x, const struct gf_object *object, uint64_t count)
 {
@@ -243,7 +244,7 @@ static void answer_repeated(struct gf_exec *x, const struct gf_object *object, u
 
     gf_reply_array(x->reply, count);
     while (count-- > 0 && !gf_reply_is_cut(x->reply)) {
-        gf_set_random(object, x->now_ms, &seed, &member);
+        gf_set_random(object, &seed, &member);
         member_reply(x, &member);
     }
 }
@@ -258,7 +259,7 @@ static void answer_many(struct gf_exec *x, const struct gf_object *object, uint6
     struct gf_set_walk walk;
 
     gf_reply_array(x->reply, count);
-    gf_set_walk_init(&walk, object, x->now_ms);
+    gf_set_walk_init(&walk, object, x);
     while (count > 0 && gf_set_walk_next(&walk, &member)) {
         if (gf_random_next(&seed) % left < count) {
             gf_packed_reply(x->reply, &member);
@@ -283,7 +284,7 @@ static bool answer_few(struct gf_exec *x, const struct gf_object *object, uint64
 
     gf_dict_init(&chosen, GF_DICT_KEYS, seed);
     while (good && gf_dict_count(&chosen) < count) {
-        gf_set_random(object, x->now_ms, &seed, &member);
+        gf_set_random(object, &seed, &member);
         good = gf_dict_put(&chosen, gf_packed_text(&member, text), NULL, NULL) != GF_DICT_NO_MEMORY;
         gf_exec_pause(x, 1);
     }
@@ -333,10 +334,12 @@ static void srandmember_count(struct gf_exec *x)
         return;
     if (count == 0 || set.object == NULL)
         gf_reply_array(x->reply, 0);
+    else if (count < 0 && (uint64_t)-count > x->limits->bulk_size_max / ANSWER_SIZE_MIN)
+        gf_reply_error(x->reply, GF_MSG_OUT_OF_RANGE);
+    else if (gf_object_goes(set.object))
+        gf_hash_reply_random((struct gf_hash[]){gf_set_as_hash(x, &set)}, count, false);
     else if (count > 0)
         answer_different(x, set.object, (uint64_t)count);
-    else if ((uint64_t)-count > x->limits->bulk_size_max / ANSWER_SIZE_MIN)
-        gf_reply_error(x->reply, GF_MSG_OUT_OF_RANGE);
     else if (!gf_exec_is_long(x, (uint64_t)-count))
         answer_repeated(x, set.object, (uint64_t)-count);
 }
@@ -354,10 +357,12 @@ static void srandmember(struct gf_exec *x)
     } else if (gf_set_find(x, &set)) {
         if (set.object == NULL) {
             gf_reply_null(x->reply);
-            return;
+        } else if (gf_object_goes(set.object)) {
+            gf_hash_reply_random_one((struct gf_hash[]){gf_set_as_hash(x, &set)});
+        } else {
+            gf_set_random(set.object, &seed, &member);
+            gf_packed_reply(x->reply, &member);
         }
-        gf_set_random(set.object, x->now_ms, &seed, &member);
-        gf_packed_reply(x->reply, &member);
     }
 }
 

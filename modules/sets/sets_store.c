@@ -188,7 +188,7 @@ static void save_members(const struct gf_object *object, struct gf_saver *saver)
     struct gf_set_walk walk;
 
     gf_save_u64(saver, gf_set_count(object, 0));
-    gf_set_walk_init(&walk, object, 0);
+    gf_set_walk_init(&walk, object, NULL);
     while (gf_set_walk_next(&walk, &member))
         gf_save_bytes(saver, gf_packed_text(&member, text));
 }

@@ -136,7 +136,7 @@ bool gf_set_has_view(const struct gf_object *object, const struct gf_packed_view
     gf_panic(__FILE__, __LINE__, "a set has one of its encodings");
 }
 
-void gf_set_walk_init(struct gf_set_walk *walk, const struct gf_object *object, uint64_t now_ms)
+void gf_set_walk_init(struct gf_set_walk *walk, const struct gf_object *object, struct gf_exec *x)
 {
     walk->encoding = object ? encoding_of(object) : GF_SET_PACKED;
     walk->at = NULL;
@@ -154,7 +154,7 @@ void gf_set_walk_init(struct gf_set_walk *walk, const struct gf_object *object, 
         break;
     case GF_SET_TABLE:
         gf_dict_walk_init(&walk->dict, dict_of(object));
-        walk->now_ms = now_ms;
+        walk->x = x;
         break;
     }
 }
@@ -175,17 +175,19 @@ bool gf_set_walk_next(struct gf_set_walk *walk, struct gf_packed_view *ret_membe
         walk->at = gf_packed_read(walk->at, ret_member);
         return true;
     case GF_SET_TABLE:
-        do {
-            if (!gf_dict_walk_next(&walk->dict, &entry))
-                return false;
-        } while (!entry_lives(&entry, walk->now_ms));
-        *ret_member = entry.key;
-        return true;
+        while (gf_dict_walk_next(&walk->dict, &entry)) {
+            if (!walk->x || entry_lives(&entry, walk->x->now_ms)) {
+                *ret_member = entry.key;
+                return true;
+            }
+            gf_exec_pause(walk->x, 1);
+        }
+        return false;
     }
     gf_panic(__FILE__, __LINE__, "a set has one of its encodings");
 }
 
-void gf_set_random(const struct gf_object *object, uint64_t now_ms, uint64_t *seed,
+void gf_set_random(const struct gf_object *object, uint64_t *seed,
                    struct gf_packed_view *ret_member)
 {
     uint64_t count = gf_set_count(object, 0);
@@ -205,9 +207,7 @@ void gf_set_random(const struct gf_object *object, uint64_t now_ms, uint64_t *se
             ret_member);
         return;
     case GF_SET_TABLE:
-        do {
-            gf_dict_random(dict_of(object), seed, &entry);
-        } while (!entry_lives(&entry, now_ms));
+        gf_dict_random(dict_of(object), seed, &entry);
         *ret_member = entry.key;
         return;
     }
@@ -267,7 +267,7 @@ bool gf_set_become_table(struct gf_exec *x, struct gf_set *set)
     struct gf_set_walk walk;
     char text[GF_PACKED_TEXT_MAX];
 
-    gf_set_walk_init(&walk, set->object, 0);
+    gf_set_walk_init(&walk, set->object, NULL);
     while (gf_set_walk_next(&walk, &member)) {
         if (gf_dict_put(dict, gf_packed_text(&member, text), NULL, NULL) == GF_DICT_NO_MEMORY) {
             dict_destroy(dict);

@@ -133,7 +133,7 @@ static void list_spop(struct listing *listing)
     if (gf_site_kind_of(set) != GF_SITE_SET)
         return;
     if (gf_site_word_number(listing->write, 2, 1) == 1) {
-        gf_set_random(set, 0, &seed, &member);
+        gf_set_random(set, &seed, &member);
         gf_site_put_id(listing->ids, GF_SITE_SET, gf_packed_text(&member, text));
     } else if (gf_set_count(set, 0) <= GF_SITE_POP_MEMBERS_MAX ||
                gf_site_word_number(listing->write, 2, 1) >= (int64_t)gf_set_count(set, 0)) {

@@ -148,7 +148,7 @@ static void scan_small(struct scan *scan, const struct gf_object *object)
     } else if (scan->kind == GF_SITE_SET) {
         struct gf_set_walk walk;
 
-        gf_set_walk_init(&walk, object, 0);
+        gf_set_walk_init(&walk, object, NULL);
         while (gf_set_walk_next(&walk, &entry.key))
             scan_visit(scan, &entry);
     } else {

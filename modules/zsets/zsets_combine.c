@@ -38,7 +38,7 @@ static bool source_open(struct gf_exec *x, struct gf_zset_source *ret_source)
     struct gf_place place = gf_place_next(x);
     struct gf_object *object = gf_place_find(x, &place);
 
-    *ret_source = (struct gf_zset_source){.object = object, .now_ms = x->now_ms, .weight = 1};
+    *ret_source = (struct gf_zset_source){.object = object, .x = x, .weight = 1};
     if (object == NULL)
         return true;
     if (gf_object_type(object) == GF_TYPE_SET) {

@@ -18,7 +18,7 @@ static void walk_init(struct source_walk *walk, const struct gf_zset_source *sou
 {
     walk->source = source;
     if (source->is_set)
-        gf_set_walk_init(&walk->set, source->object, source->now_ms);
+        gf_set_walk_init(&walk->set, source->object, source->x);
     else
         gf_zset_walk_init(&walk->zset, &source->zset, 0, UINT64_MAX, false);
 }
@@ -41,7 +41,7 @@ static bool source_score(const struct gf_zset_source *source, struct gf_bytes me
     if (!source->is_set)
         return source->count > 0 && gf_zset_score(&source->zset, member, ret_score);
     *ret_score = 1;
-    return gf_set_has(source->object, member, source->now_ms);
+    return gf_set_has(source->object, member, source->x->now_ms);
 }
 
 /* inf * 0 and inf - inf count as 0. */

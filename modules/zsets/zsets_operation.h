@@ -18,7 +18,7 @@ enum gf_zset_aggregate { GF_ZSET_SUM, GF_ZSET_MIN, GF_ZSET_MAX };
 struct gf_zset_source {
     const struct gf_object *object; /* borrowed; NULL: there is none */
     bool is_set;                    /* a plain one */
-    uint64_t now_ms;                /* for its members that expire */
+    struct gf_exec *x;              /* for its members that expire */
     struct gf_zset zset;            /* for reading, unless it is a plain one */
     uint64_t count;
     double weight;

@@ -2,7 +2,9 @@
 #include <stdio.h>
 
 #include "core/random.h"
+#include "core/text.h"
 #include "modules/sets/sets.h"
+#include "modules/store.h"
 #include "support/exec_reload.h"
 #include "support/exec_steps.h"
 
@@ -157,6 +159,73 @@ Test(sets_expire, copies_agree_with_a_model_and_pop_alike)
     exec_reload_mutated(&lazy, 200, 1);
     exec_fixture_deinit(&eager);
     exec_fixture_deinit(&lazy);
+}
+
+static uint32_t pauses_count;
+
+static void count_pause(struct gf_pace *pace)
+{
+    pauses_count++;
+    pace->left = 10;
+}
+
+/* Runs a command whose first key is "s" as the server runs a long one. */
+static struct gf_exec run_sliced(struct exec_fixture *fixture, const char *line)
+{
+    struct gf_bytes words[8], rest = gf_bytes_of(line);
+    struct gf_chain chain = {0};
+    struct gf_reply reply;
+    struct gf_args args;
+    struct gf_exec x = {.args = &args,
+                        .reply = &reply,
+                        .now_ms = fixture->now_ms,
+                        .space = &fixture->space,
+                        .limits = &fixture->limits,
+                        .events = &fixture->events,
+                        .pace.pause = count_pause};
+    struct gf_place place = gf_place_of(&x, 0, GF_BYTES("s"));
+    uint32_t count = 0;
+
+    while (rest.size > 0)
+        words[count++] = gf_text_cut(&rest, ' ');
+    x.command = gf_registry_find(fixture->registry, words[0]);
+    x.keyspace = place.keyspace;
+    x.key_hash = place.hash;
+    pauses_count = 0;
+    gf_reply_init(&reply, &chain, 2);
+    gf_args_init(&args, words, count);
+    x.command->run(&x);
+    gf_chain_clear(&chain);
+    return x;
+}
+
+/* One member lives among many that wait for the purge. */
+static void graveyard_init(struct exec_fixture *fixture)
+{
+    char line[100];
+
+    exec_fixture_init(fixture);
+    for (int i = 0; i < MEMBERS; i++) {
+        snprintf(line, sizeof(line), "SADDEX s PX %d MEMBERS 1 %d", i == 7 ? 99 : 1, i);
+        exec_run(fixture, line);
+    }
+    fixture->now_ms++;
+}
+
+Test(sets_expire, expired_members_are_passed_in_slices)
+{
+    static const char *const lines[] = {"SMEMBERS s", "SRANDMEMBER s 2", "SRANDMEMBER s -2",
+                                        "SINTER s",   "SDIFFCARD 1 s",   "ZUNION 1 s",
+                                        "SORT_RO s"};
+    struct exec_fixture fixture;
+
+    graveyard_init(&fixture);
+    for (size_t i = 0; i < GF_COUNT(lines); i++) {
+        run_sliced(&fixture, lines[i]);
+        cr_expect(pauses_count > 10, "%s", lines[i]);
+    }
+    EXEC_STEPS_IN(&fixture, {"SRANDMEMBER s", "$1\r\n7"}, {"SRANDMEMBER s -1", ONLY("7")});
+    exec_fixture_deinit(&fixture);
 }
 
 Test(sets_expire, spop_is_fair)
