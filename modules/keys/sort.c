@@ -6,6 +6,7 @@
 #include "modules/keyspace/stub.h"
 #include "modules/lists/lists.h"
 #include "modules/place.h"
+#include "modules/store.h"
 
 /* A request as it was read. */
 struct sort {
@@ -247,6 +248,9 @@ static void run(struct gf_exec *x, struct sort *sort, bool may_store)
     if (!read_all(x, sort, may_store) || !find(x, &object))
         return;
     settle_order(x, sort, object);
+    /* Equal weights keep the order of a set's table, which a purge changes in its own time. */
+    if (sort->stores && object != NULL && gf_object_goes(object))
+        gf_exec_set_inexact(x);
     result = load_and_sort(x, sort, object);
     if (result == GF_SORT_OK && !gf_sort_values_page_in(x, &sort->items, sort->gets,
                                                         sort->gets_count, sort->first, sort->count))

@@ -228,6 +228,18 @@ Test(sets_expire, expired_members_are_passed_in_slices)
     exec_fixture_deinit(&fixture);
 }
 
+/* Equal weights leave the order to the table, and each copy purges its table in its own time. */
+Test(sets_expire, a_stored_sort_is_logged_by_its_result)
+{
+    struct exec_fixture fixture;
+    struct gf_exec x;
+
+    graveyard_init(&fixture);
+    x = run_sliced(&fixture, "SORT s BY w* ALPHA STORE list");
+    cr_expect(x.changed && gf_exec_is_inexact(&x));
+    exec_fixture_deinit(&fixture);
+}
+
 Test(sets_expire, spop_is_fair)
 {
     uint32_t counts[40] = {0};
