@@ -76,11 +76,36 @@ static void reply_head(struct gf_reply *reply, const struct gf_stream *stream)
     reply_name_id(reply, "recorded-first-entry-id", gf_stream_first_id(stream));
 }
 
+/* go-redis before 9.18 fails on the fields about IDMP and XNACK, which release 0.3.0 left out where
+ * they were not in use. Unlike most clients, it writes both words in lower case. */
+static bool shows_unused(const struct gf_exec *x)
+{
+    return !gf_bytes_equal(x->args->words[0], GF_BYTES("xinfo")) ||
+           !gf_bytes_equal(x->args->words[1], GF_BYTES("stream"));
+}
+
+static uint32_t idmp_fields_count(const struct gf_exec *x, const struct gf_stream *stream)
+{
+    const struct gf_stream_idmp_head *head = &gf_stream_idmp_of(stream)->head;
+    const struct gf_stream_idmp_head *unused = &gf_stream_idmp_unused.head;
+    bool is_used = head->added > 0 || head->duration_s != unused->duration_s ||
+                   head->maxsize != unused->maxsize;
+
+    return is_used || shows_unused(x) ? 6 : 0;
+}
+
+static bool shows_nacked(const struct gf_exec *x, const struct gf_stream_group *group)
+{
+    return group->nobody->pending.count > 0 || shows_unused(x);
+}
+
 static void reply_idmp(struct gf_exec *x, const struct gf_stream *stream)
 {
     const struct gf_stream_idmp_head *head = &gf_stream_idmp_of(stream)->head;
     struct gf_stream_idmp_counts counts = gf_stream_idmp_count(stream, x->now_ms, &x->pace);
 
+    if (idmp_fields_count(x, stream) == 0)
+        return;
     reply_number(x->reply, "idmp-duration", head->duration_s);
     reply_number(x->reply, "idmp-maxsize", head->maxsize);
     reply_number(x->reply, "pids-tracked", counts.producers);
@@ -104,7 +129,7 @@ static void reply_stream(struct gf_exec *x, const struct gf_stream *stream)
 {
     struct gf_reply *reply = x->reply;
 
-    gf_reply_map(reply, 16);
+    gf_reply_map(reply, 10 + idmp_fields_count(x, stream));
     reply_head(reply, stream);
     reply_idmp(x, stream);
     reply_number(reply, "groups", stream->groups_count);
@@ -127,7 +152,7 @@ static void reply_pending(struct gf_exec *x, const struct gf_stream_group *group
     uint64_t given = 0;
 
     reply_number(reply, "pel-count", tree->count);
-    if (!consumer)
+    if (!consumer && shows_nacked(x, group))
         reply_number(reply, "nacked-count", group->nobody->pending.count);
     gf_reply_bulk_text(reply, "pending");
     array = gf_reply_array_open(reply);
@@ -152,7 +177,7 @@ static void reply_full_group(struct gf_exec *x, const struct gf_stream *stream,
 {
     struct gf_reply *reply = x->reply;
 
-    gf_reply_map(reply, 8);
+    gf_reply_map(reply, 7 + shows_nacked(x, group));
     reply_name_bytes(reply, "name", gf_stream_group_name(group));
     reply_name_id(reply, "last-delivered-id", group->last_id);
     reply_known(reply, "entries-read", group->entries_read);
@@ -194,7 +219,7 @@ static void reply_full(struct gf_exec *x, const struct gf_stream *stream, uint64
     struct gf_stream_walk walk;
     uint64_t given = 0;
 
-    gf_reply_map(reply, 15);
+    gf_reply_map(reply, 9 + idmp_fields_count(x, stream));
     reply_head(reply, stream);
     reply_idmp(x, stream);
     gf_reply_bulk_text(reply, "entries");

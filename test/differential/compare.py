@@ -387,7 +387,7 @@ def _help(pair):
 TIMES = {b"idle", b"inactive", b"seen-time", b"active-time"}   # of XINFO, in milliseconds
 NEWER = {b"inactive", b"active-time"}                          # than 7.0
 UNUSED = {b"idmp-duration": 100, b"idmp-maxsize": 100, b"pids-tracked": 0, b"iids-tracked": 0,
-          b"iids-added": 0, b"iids-duplicates": 0, b"nacked-count": 0}   # an older server leaves these out
+          b"iids-added": 0, b"iids-duplicates": 0, b"nacked-count": 0}   # either server may leave these out
 ODD = {b"radix-tree-nodes"}                                    # about the reference's inside
 
 
@@ -424,7 +424,8 @@ class _Xinfo:
         return self.same_items(left.value, right.value)
 
     def _same_fields(self, left, right):
-        right = {name: item for name, item in right.items() if name in left or item != (":", UNUSED.get(name))}
+        left, right = ({name: item for name, item in one.items() if name in other or item != (":", UNUSED.get(name))}
+                       for one, other in ((left, right), (right, left)))
         return [name for name in right if name in left or name not in NEWER] == list(left) \
             and all(self._same_field(name, left[name], right[name]) for name in left)
 

@@ -407,6 +407,21 @@ Test(streams, xinfo_has_the_fields_of_idmp_and_xnack_before_their_use)
     exec_fixture_deinit(&fixture);
 }
 
+/* go-redis writes these words, and its older versions fail on a field that they do not know. */
+Test(streams, xinfo_in_lower_case_has_those_fields_only_in_use)
+{
+    struct exec_fixture fixture;
+
+    exec_fixture_init(&fixture);
+    EXEC_STEPS_IN(&fixture, {"XGROUP CREATE x g 0 MKSTREAM", "+OK"});
+    cr_expect(strncmp(exec_run(&fixture, "xinfo stream x"), "*20\r\n", 5) == 0);
+    cr_expect_null(strstr(exec_run(&fixture, "xinfo stream x full"), "idmp"));
+    cr_expect_null(strstr(fixture.answer.data, "nacked-count"));
+    EXEC_STEPS_IN(&fixture, {"XCFGSET x IDMP-MAXSIZE 5", "+OK"});
+    cr_expect_not_null(strstr(exec_run(&fixture, "xinfo stream x"), "idmp-maxsize\r\n:5\r\n"));
+    exec_fixture_deinit(&fixture);
+}
+
 static uint32_t pauses_count;
 
 static void count_pause(struct gf_pace *pace)
