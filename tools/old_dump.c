@@ -51,7 +51,11 @@ static enum gf_payload_result value_dump(struct old_dump *old, struct gf_value *
     object = gf_keyspace_peek(x.keyspace, hash, key, x.now_ms);
     if (object == NULL)
         return GF_PAYLOAD_EXPIRED;
-    return gf_rdb_dump(&x, object, chain) ? GF_PAYLOAD_OK : GF_PAYLOAD_ODD;
+    if (gf_object_type(object) == GF_TYPE_SET)
+        gf_rdb_dump_members(&x, object, chain);
+    else if (!gf_rdb_dump(&x, object, chain))
+        return GF_PAYLOAD_ODD;
+    return GF_PAYLOAD_OK;
 }
 
 enum gf_payload_result old_dump_convert(struct old_dump *old, struct gf_buf *payload)

@@ -14,6 +14,7 @@
 
 #include "core/assert.h"
 #include "core/error.h"
+#include "modules/sets/sets.h"
 #include "modules/streams/stream_rdb.h"
 #include "protocol/rdb/bloom.h"
 #include "protocol/rdb/convert.h"
@@ -52,7 +53,7 @@ static const char usage[] =
     "                     arrays need, 80 for Valkey 9 and later\n"
     "  --skip-modules     leave out values of modules, also JSON, Bloom filters, suggestions\n"
     "  --accept LIST      write the file in spite of these, separated by commas: trees,\n"
-    "                     field-expiry, stream-marks, old-streams, moves, partial\n"
+    "                     field-expiry, member-expiry, stream-marks, old-streams, moves, partial\n"
     "  --quiet            say nothing but errors\n\n"
     "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
     "Each key is as it was at one moment, but not all keys at the same one. What the file\n"
@@ -205,6 +206,8 @@ static bool key_read(struct export *export, struct gf_bytes key)
         return false;
     if (dump.number < 0 || strcmp(after.type, "none") == 0)
         return true; /* it is gone */
+    if (gf_set_payload_expires(gf_buf_bytes(&export->payload)))
+        rdb_losses_add(&export->losses, RDB_LOSS_MEMBER_EXPIRY, &key);
     if (strcmp(after.type, "revtree") == 0)
         rdb_losses_add(&export->losses, RDB_LOSS_TREES, &key);
     else if (!type_is_exported(export, after.type))

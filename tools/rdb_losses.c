@@ -19,6 +19,10 @@ static const struct {
         {.name = "field-expiry",
          .refusal = "has fields that expire, which need --version 12 (Redis) or 80 (Valkey)",
          .summary = {"left out: the expiry of fields of up to", "hashes"}},
+    [RDB_LOSS_MEMBER_EXPIRY] = {.name = "member-expiry",
+                                .refusal =
+                                    "has members that expire, for which the file has no place",
+                                .summary = {"left out: the expiry of members of", "sets"}},
     [RDB_LOSS_STREAM_MARKS] = {.name = "stream-marks",
                                .refusal =
                                    "has marks of IDMP or XNACK, for which the file has no place",

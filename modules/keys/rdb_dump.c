@@ -56,21 +56,29 @@ static uint32_t list_dump(struct gf_object *object, struct gf_rdb_collection *ou
     return GF_RDB_VERSION_DUMP;
 }
 
-/* Redis's form for members that expire is not known here. */
-static uint32_t set_dump(const struct gf_object *object, struct gf_rdb_collection *out)
+static uint32_t members_dump(struct gf_exec *x, const struct gf_object *object,
+                             struct gf_rdb_collection *out)
 {
     struct gf_set_walk walk;
     struct gf_packed_view member;
     char text[GF_PACKED_TEXT_MAX];
 
-    if (gf_object_goes(object) &&
-        ((const struct gf_dict *)gf_object_pointer(object))->expiring_count > 0)
-        return 0;
-    collection_begin(out, GF_RDB_SET, gf_set_count(object, 0));
-    gf_set_walk_init(&walk, object, NULL);
+    collection_begin(out, GF_RDB_SET, gf_set_count(object, x->now_ms));
+    gf_set_walk_init(&walk, object, x);
     while (gf_set_walk_next(&walk, &member))
         gf_rdb_collection_add(out, &(struct gf_rdb_element){.text = gf_packed_text(&member, text)});
     return GF_RDB_VERSION_DUMP;
+}
+
+/* Redis's form for members that expire is not known here. One that has expired is no obstacle. */
+static uint32_t set_dump(struct gf_exec *x, const struct gf_object *object,
+                         struct gf_rdb_collection *out)
+{
+    const struct gf_dict *dict = gf_object_goes(object) ? gf_object_pointer(object) : NULL;
+
+    if (dict && dict->expiring_count > gf_dict_expired_count(dict, x->now_ms))
+        return 0;
+    return members_dump(x, object, out);
 }
 
 static uint32_t zset_dump(const struct gf_object *object, struct gf_rdb_collection *out)
@@ -174,7 +182,7 @@ static uint32_t value_dump(struct gf_exec *x, struct gf_object *object, struct g
     case GF_TYPE_LIST:
         return list_dump(object, &out);
     case GF_TYPE_SET:
-        return set_dump(object, &out);
+        return set_dump(x, object, &out);
     case GF_TYPE_ZSET:
         return zset_dump(object, &out);
     case GF_TYPE_HASH:
@@ -219,4 +227,11 @@ bool gf_rdb_dump(struct gf_exec *x, struct gf_object *object, struct gf_chain *c
     }
     gf_rdb_payload_seal(chain, version, &x->pace);
     return true;
+}
+
+void gf_rdb_dump_members(struct gf_exec *x, const struct gf_object *set, struct gf_chain *chain)
+{
+    struct gf_rdb_collection out = {.chain = chain, .pace = &x->pace};
+
+    gf_rdb_payload_seal(chain, members_dump(x, set, &out), &x->pace);
 }

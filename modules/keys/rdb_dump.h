@@ -16,6 +16,10 @@ uint64_t gf_rdb_dump_steps(const struct gf_type *type, const struct gf_object *o
 /* gf_rdb_dump - write the payload of `object` to an empty chain. May pause.
  *
  * Returns    false, and an empty chain, when the RDB format cannot hold the value: its type is a
- *            plug-in's, or it is a stream with a block of more than 1 GB.
+ *            plug-in's, it is a stream with a block of more than 1 GB, or a set whose members
+ *            expire.
  */
 bool gf_rdb_dump(struct gf_exec *x, struct gf_object *object, struct gf_chain *chain);
+
+/* gf_rdb_dump_members - the same for any set. Its members lose their expiry. */
+void gf_rdb_dump_members(struct gf_exec *x, const struct gf_object *set, struct gf_chain *chain);

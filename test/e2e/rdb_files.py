@@ -209,9 +209,17 @@ class Files(unittest.TestCase):
             self.assertIn("fields of up to 1 hashes", self.tool("rdb-export", server, "--accept", "field-expiry"))
             self.assertEqual(self.tool("rdb-export", server, "--quiet", "--accept", "field-expiry"), "")
 
+    def test_members_that_lose_their_expiry(self):
+        with start_server() as server, server.client() as client:
+            client.pipeline([("SADD", "set", "kept"), ("SADDEX", "set", "EX", 9999, "MEMBERS", 1, "brief")])
+            self.assertIn("members of 1 sets", self.tool("rdb-export", server, "--accept", "member-expiry"))
+            self.tool("rdb-import", server, "--replace")
+            self.assertEqual(resp.plain(client.call("STTL", "set", "MEMBERS", 2, "kept", "brief")), [-1, -1])
+
     def test_a_loss_must_be_accepted(self):
         with start_server() as server, server.client() as client:
             for loss, line in {"field-expiry": "HSETEX k EX 9999 FIELDS 1 f v", "trees": "REV.SET k /a 1",
+                               "member-expiry": "SADDEX k EX 9999 MEMBERS 1 m",
                                "stream-marks": "XADD k IDMP p i * f v",
                                "old-streams": "XADD k * f " + "v" * 16378}.items():
                 client.pipeline([("FLUSHALL",), line.split()])

@@ -240,6 +240,17 @@ Test(sets_expire, a_stored_sort_is_logged_by_its_result)
     exec_fixture_deinit(&fixture);
 }
 
+/* Otherwise a replica of Redis would be refused or not, as the purge has come or not. */
+Test(sets_expire, dump_has_the_form_of_redis_once_no_member_will_expire)
+{
+    struct exec_fixture fixture;
+
+    graveyard_init(&fixture);
+    EXEC_STEPS_IN(&fixture, {"SADD s kept", ":1"}, {"@99", NULL});
+    cr_expect_not_null(strstr(exec_run(&fixture, "DUMP s"), "\r\n\x02\x01\x04kept"));
+    exec_fixture_deinit(&fixture);
+}
+
 Test(sets_expire, spop_is_fair)
 {
     uint32_t counts[40] = {0};
