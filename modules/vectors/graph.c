@@ -220,6 +220,17 @@ bool gf_vectors_graph_add(struct gf_vectors *vectors, uint32_t node, struct gf_p
     return true;
 }
 
+void gf_vectors_graph_link(struct gf_vectors *vectors, uint32_t node, struct gf_vectors_end other,
+                           struct gf_pace *pace)
+{
+    struct gf_budget budget = gf_budget_unlimited(pace);
+    struct layer layer = {.vectors = vectors, .budget = &budget, .number = other.layer};
+    uint32_t room = room_of(&layer, other.node) > 0 ? 1 : 2; /* for a link that is split */
+
+    if (room_of(&layer, node) >= room && !are_linked(&layer, node, other.node))
+        attach(&layer, node, other.node);
+}
+
 /* Ties neighbour number `index` of a removed node to the nearest earlier one that can take it. */
 static void reconnect(const struct layer *layer, const struct gf_vectors_links *orphans,
                       uint32_t index)

@@ -246,6 +246,33 @@ bool gf_points_add(struct gf_points *points, struct gf_point point, uint64_t see
     return false;
 }
 
+bool gf_points_add_unlinked(struct gf_points *points, struct gf_point point)
+{
+    struct gf_vectors *graph = &points->graph;
+
+    if (point.level > GF_VECTORS_LEVEL_MAX)
+        point.level = GF_VECTORS_LEVEL_MAX;
+    if (!gf_points_put(points, gf_points_count(points) + 1, point))
+        return false;
+    if (!graph->start || point.level > gf_vectors_node(graph, graph->start)->level)
+        graph->start = gf_points_count(points);
+    return true;
+}
+
+static bool is_on_layer(const struct gf_points *points, uint32_t number, uint32_t layer)
+{
+    return number >= 1 && number <= gf_points_count(points) &&
+           layer <= gf_vectors_node(&points->graph, number)->level;
+}
+
+void gf_points_link(struct gf_points *points, uint32_t other, uint32_t layer, struct gf_pace *pace)
+{
+    uint32_t last = gf_points_count(points);
+
+    if (other < last && is_on_layer(points, other, layer) && is_on_layer(points, last, layer))
+        gf_vectors_graph_link(&points->graph, last, (struct gf_vectors_end){other, layer}, pace);
+}
+
 static void node_renumber(struct gf_vectors *graph, uint32_t old, uint32_t number)
 {
     *gf_vectors_node(graph, number) = *gf_vectors_node(graph, old);
@@ -292,12 +319,6 @@ void gf_points_watch(struct gf_points *points,
 }
 
 /* ---- loading --------------------------------------------------------------------------------- */
-
-static bool is_on_layer(const struct gf_points *points, uint32_t number, uint32_t layer)
-{
-    return number >= 1 && number <= gf_points_count(points) &&
-           layer <= gf_vectors_node(&points->graph, number)->level;
-}
 
 /* What the links of a point add to `loose_count`. One that has its other end ties that end, too. */
 static int64_t loose_share(const struct gf_points *points, uint32_t number, uint32_t layer)

@@ -57,6 +57,13 @@ uint32_t gf_points_start(const struct gf_points *points);
 bool gf_points_add(struct gf_points *points, struct gf_point point, uint64_t seed, uint32_t ef,
                    struct gf_pace *pace);
 
+/* gf_points_add_unlinked - the same for a point whose level and neighbours are known. */
+bool gf_points_add_unlinked(struct gf_points *points, struct gf_point point);
+
+/* gf_points_link - links the last point to an earlier one, if both are on the layer. Where a point
+ * has no room for all such links, some are left out. */
+void gf_points_link(struct gf_points *points, uint32_t other, uint32_t layer, struct gf_pace *pace);
+
 /* gf_points_remove - the last point gets the number of the removed one. Needs no memory. */
 void gf_points_remove(struct gf_points *points, uint32_t number, struct gf_pace *pace);
 

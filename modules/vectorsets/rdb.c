@@ -1,9 +1,12 @@
-/* See rdb.h. Redis takes this graph as it is. Its own may have more links than a point can hold. */
+/* See rdb.h. Each side takes the other's graph: building one costs many times as much. */
 #include "modules/vectorsets/rdb.h"
 
 #include "core/error.h"
 #include "core/reserve.h"
+#include "modules/streams/id_tree.h"
 #include "modules/vectorsets/quantize.h"
+
+#define FREED_COUNT 4096u /* ids, between two pauses */
 
 static void layer_write(const struct gf_rdb_vset_writer *writer, const struct gf_vset *set,
                         uint32_t number, uint32_t layer_number)
@@ -59,8 +62,36 @@ uint32_t gf_vset_rdb_write(const struct gf_vset *set, struct gf_chain *chain, st
 struct build {
     struct gf_rdb_cursor *cursor;
     struct gf_vset *set;
-    struct gf_buf room; /* for a vector that is cleaned */
+    struct gf_buf room;      /* for a vector that is cleaned */
+    struct gf_id_tree known; /* struct known, for the elements so far */
 };
+
+struct known {
+    struct gf_id id; /* id.ms is the element's id in the dump */
+    uint32_t number;
+};
+
+/* A dump has each link at both of its ends. It is made when the later end comes. */
+static bool node_add(struct build *build, const struct gf_vset_element *element,
+                     const struct gf_rdb_vector *node)
+{
+    struct gf_pace *pace = build->cursor->pace;
+    struct gf_id id = {.ms = node->id};
+
+    if (gf_id_tree_find(&build->known, id) ||
+        !gf_vset_add_unlinked(build->set, element, node->level, pace))
+        return false;
+    for (size_t i = 0; i < node->links_count; i++) {
+        const struct known *other =
+            gf_id_tree_find(&build->known, (struct gf_id){.ms = node->links[i].id});
+
+        if (other)
+            gf_points_link(build->set->points, other->number, node->links[i].layer, pace);
+        gf_pace_step(pace, 2);
+    }
+    ((struct known *)gf_id_tree_add(&build->known, id))->number = gf_vset_count(build->set);
+    return true;
+}
 
 static bool element_put(struct build *build, const struct gf_rdb_element *from)
 {
@@ -76,6 +107,8 @@ static bool element_put(struct build *build, const struct gf_rdb_element *from)
         return false;
     gf_vset_clean(shape, build->room.data);
     element.vector.data = build->room.data;
+    if (from->vector->has_node)
+        return node_add(build, &element, from->vector);
     return gf_vset_put(build->set, &element, GF_VSET_EF_DEFAULT, build->cursor->pace) != 0;
 }
 
@@ -91,7 +124,10 @@ struct gf_vset *gf_vset_rdb_read(struct gf_rdb_reader *reader)
 {
     struct build build = {.cursor = &reader->cursor};
 
+    gf_id_tree_init(&build.known, sizeof(struct known));
     gf_rdb_elements_read(reader, element_add, &build);
+    while (!gf_id_tree_clear_slice(&build.known, &(uint64_t){FREED_COUNT}))
+        gf_pace_step(build.cursor->pace, 64);
     gf_buf_deinit(&build.room);
     if (!build.set || gf_rdb_ok(build.cursor))
         return build.set;

@@ -7,6 +7,6 @@
  * that this needs; or 0 if there is no memory for the projection. */
 uint32_t gf_vset_rdb_write(const struct gf_vset *set, struct gf_chain *chain, struct gf_pace *pace);
 
-/* gf_vset_rdb_read - reads the value in front of the reader, and links its elements anew. Returns
- * NULL after the reader has failed, or for a set without elements. */
+/* gf_vset_rdb_read - reads the value in front of the reader, with its graph. Returns NULL
+ * after the reader has failed, or for a set without elements. */
 struct gf_vset *gf_vset_rdb_read(struct gf_rdb_reader *reader);

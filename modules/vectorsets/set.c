@@ -197,19 +197,34 @@ void gf_vset_remove(struct gf_vset *set, uint32_t number, struct gf_pace *pace)
     gf_points_remove(set->points, number, pace);
 }
 
+/* The reverse of element_forget. False without memory, or if another element has its name. */
+static bool element_enter(struct gf_vset *set, uint32_t number)
+{
+    struct gf_bytes name = gf_vset_at(set, number).name;
+    struct gf_vset_spot spot = spot_of(set, name);
+
+    sums_add(set, number, 1);
+    return !number_at(set, spot, name) && gf_vset_order_insert(&set->order, spot, number);
+}
+
+bool gf_vset_add_unlinked(struct gf_vset *set, const struct gf_vset_element *element,
+                          uint32_t level, struct gf_pace *pace)
+{
+    struct gf_point point = {element->vector.data, label_create(element, pace), level};
+
+    set->puts_count++;
+    return point.label && gf_points_add_unlinked(set->points, point) &&
+           element_enter(set, gf_vset_count(set));
+}
+
 bool gf_vset_load(struct gf_vset *set, uint32_t number, const struct gf_vset_element *element,
                   uint32_t level)
 {
     struct gf_point point = {element->vector.data, label_create(element, NULL), level};
-    struct gf_vset_spot spot;
 
     if (number >= 1 && number <= gf_vset_count(set))
         element_forget(set, number);
-    if (!point.label || !gf_points_put(set->points, number, point))
-        return false;
-    sums_add(set, number, 1);
-    spot = spot_of(set, element->name);
-    return !number_at(set, spot, element->name) && gf_vset_order_insert(&set->order, spot, number);
+    return point.label && gf_points_put(set->points, number, point) && element_enter(set, number);
 }
 
 void gf_vset_pop(struct gf_vset *set)

@@ -63,6 +63,11 @@ uint32_t gf_vset_find(const struct gf_vset *set, struct gf_bytes name);
 uint32_t gf_vset_put(struct gf_vset *set, const struct gf_vset_element *element, uint32_t ef,
                      struct gf_pace *pace);
 
+/* gf_vset_add_unlinked - adds an element of a new name, as gf_points_add_unlinked. After false, the
+ * set can only be freed. */
+bool gf_vset_add_unlinked(struct gf_vset *set, const struct gf_vset_element *element,
+                          uint32_t level, struct gf_pace *pace);
+
 /* gf_vset_relabel - changes all of an element but its name and direction. False without memory. */
 bool gf_vset_relabel(struct gf_vset *set, uint32_t number, const struct gf_vset_element *element,
                      struct gf_pace *pace);

@@ -281,7 +281,7 @@ static size_t set_memory(const void *set, uint64_t samples, struct gf_pace *pace
     return gf_vset_memory(set);
 }
 
-/* Without the links: RESTORE makes other ones. */
+/* Without the links: an import makes other ones. */
 static uint64_t set_digest(const struct gf_object *object, uint64_t seed)
 {
     const struct gf_vset *set = gf_object_pointer(object);

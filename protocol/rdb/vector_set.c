@@ -3,12 +3,14 @@
 
 #include <math.h>
 
+#include "core/error.h"
 #include "protocol/rdb/writer.h"
 
 #define M_SHIFT 8
 #define FLAG_PROJECTION 1u
 #define FLAG_ATTRIBUTES 2u
 #define NODE_VERSION (1u << 24)
+#define LEVEL_MASK 0xffu
 #define NODE_NUMBERS 3u  /* its id, its level, and its norm with its range */
 #define LAYER_NUMBERS 3u /* beside the ids */
 #define STEP_WEIGHTS 16u
@@ -113,20 +115,65 @@ static uint32_t head_read(struct gf_rdb_reader *reader, struct gf_vset_shape *sh
     return flags;
 }
 
-static void vector_read(struct gf_rdb_cursor *cursor, struct gf_buf *room,
+/* The numbers behind a vector. */
+struct numbers {
+    struct gf_rdb_cursor *cursor;
+    uint32_t left;
+};
+
+static uint64_t number_read(struct numbers *numbers)
+{
+    if (numbers->left == 0) {
+        gf_rdb_fail(numbers->cursor, "a vector without a norm");
+        return 0;
+    }
+    gf_pace_step(numbers->cursor->pace, numbers->left-- % STEP_NUMBERS == 0);
+    return gf_rdb_field_read_unsigned(numbers->cursor);
+}
+
+static void layer_read(struct numbers *numbers, uint32_t layer, struct gf_buf *links)
+{
+    uint64_t count = number_read(numbers);
+
+    (void)number_read(numbers); /* the room */
+    for (; count > 0 && gf_rdb_ok(numbers->cursor); count--) {
+        struct gf_rdb_vset_link link = {.id = number_read(numbers), .layer = layer};
+
+        if (gf_buf_append(links, (struct gf_bytes){(const char *)&link, sizeof(link)}) != GF_OK)
+            gf_rdb_fail(numbers->cursor, "no memory");
+    }
+    (void)number_read(numbers); /* the longest link */
+}
+
+static void node_read(struct numbers *numbers, struct gf_buf *links, struct gf_rdb_vector *into)
+{
+    uint64_t level;
+
+    into->id = number_read(numbers);
+    level = number_read(numbers);
+    into->level = level & LEVEL_MASK;
+    into->has_node = level - into->level == NODE_VERSION;
+    links->size = 0;
+    for (uint32_t layer = 0; into->has_node && layer <= into->level; layer++)
+        layer_read(numbers, layer, links);
+    into->links = (const void *)links->data;
+    into->links_count = links->size / sizeof(*into->links);
+}
+
+static void vector_read(struct gf_rdb_cursor *cursor, struct gf_buf *room, struct gf_buf *links,
                         struct gf_rdb_vector *into)
 {
     struct gf_bytes data = string_read(cursor, room);
-    uint32_t count = small_read(cursor);
-    uint64_t last = 0;
+    struct numbers numbers = {.cursor = cursor, .left = small_read(cursor)};
+    uint64_t last;
     float norm, range;
 
-    if (data.size != gf_vset_vector_size(&into->shape) || count < NODE_NUMBERS)
-        gf_rdb_fail(cursor, "a vector of the wrong size, or without a norm");
-    for (; count > 0 && gf_rdb_ok(cursor); count--) {
-        last = gf_rdb_field_read_unsigned(cursor);
-        gf_pace_step(cursor->pace, count % STEP_NUMBERS == 0);
-    }
+    if (data.size != gf_vset_vector_size(&into->shape))
+        gf_rdb_fail(cursor, "a vector of the wrong size");
+    node_read(&numbers, links, into);
+    do
+        last = number_read(&numbers);
+    while (numbers.left > 0 && gf_rdb_ok(cursor));
     norm = float_of(last);
     range = float_of(last >> 32);
     into->vector = (struct gf_vset_vector){
@@ -141,7 +188,7 @@ void gf_rdb_vset_read(struct gf_rdb_reader *reader, gf_rdb_visit *visit, void *c
     struct gf_rdb_vector vector = {.shape.dim = small_read(cursor)};
     uint64_t left = gf_rdb_field_read_unsigned(cursor);
     uint32_t flags = head_read(reader, &vector.shape);
-    struct gf_buf room = {0};
+    struct gf_buf room = {0}, links = {0};
 
     for (; left > 0 && gf_rdb_ok(cursor); left--) {
         struct gf_rdb_element element = {.text = string_read(cursor, &reader->text_room),
@@ -150,11 +197,12 @@ void gf_rdb_vset_read(struct gf_rdb_reader *reader, gf_rdb_visit *visit, void *c
 
         if (flags & FLAG_ATTRIBUTES)
             element.value = string_read(cursor, &reader->block_room);
-        vector_read(cursor, &room, &vector);
+        vector_read(cursor, &room, &links, &vector);
         if (gf_rdb_ok(cursor))
             visit(context, &element);
     }
     gf_buf_deinit(&room);
+    gf_buf_deinit(&links);
     gf_rdb_field_expect(cursor, GF_RDB_FIELD_END);
 }
 

@@ -41,10 +41,21 @@ struct gf_vset_vector {
     float range; /* of GF_VSET_BYTES: the largest magnitude in the direction; otherwise 0 */
 };
 
+/* Any numbers may come. */
+struct gf_rdb_vset_link {
+    uint64_t id; /* of the other element */
+    uint32_t layer;
+};
+
 /* What gf_rdb_element.vector points at. Its text is the name, and its value the attributes. */
 struct gf_rdb_vector {
     struct gf_vset_shape shape;
     struct gf_vset_vector vector;
+    bool has_node; /* false: the graph has another form, and the rest is not set */
+    uint64_t id;
+    uint32_t level;
+    const struct gf_rdb_vset_link *links;
+    size_t links_count;
 };
 
 /* VADD's word for each quantization. */
@@ -63,7 +74,7 @@ static inline bool gf_vset_weight_is_negative(uint32_t row, uint32_t column)
     return __builtin_parity(row & column);
 }
 
-/* gf_rdb_vset_read - what follows the module's id. The links are passed over. */
+/* gf_rdb_vset_read - what follows the module's id. */
 void gf_rdb_vset_read(struct gf_rdb_reader *reader, gf_rdb_visit *visit, void *context);
 
 /* gf_rdb_vset_requests - for each element, the VADD that stores exactly its bits in go-fish. */

@@ -124,6 +124,13 @@ class Alone(Case):
         self.check(number(0), "VCARD", "k", client=client)
         self.check_error("NOPERM", "VADD", "k", "VALUES", 1, 1, "a", client=client)
 
+    def test_a_graph_of_another_form_is_built_anew(self):
+        self.client.pipeline([("VADD", "k", "VALUES", 2, 1, at, at) for at in range(20)])
+        value, version = self.client.call("DUMP", "k").value[1:-10], b"\2\x80\1\0\0"
+        self.assertEqual(value.count(version), 20)
+        self.check(OK, "RESTORE", "other", 0, rdb_old.payload(8, 7, value.replace(version, b"\2\x80\2\0\0")))
+        self.assertEqual(*(self.client.call("VLINKS", key, 7) for key in ("k", "other")))
+
     def test_another_projection_is_refused(self):
         self.check(number(1), "VADD", "k", "REDUCE", 1, "VALUES", 4, 1, 2, 3, 4, "a")
         value = self.client.call("DUMP", "k").value[1:-10]
@@ -191,6 +198,19 @@ class BesideRedis(Case):
             self.check(number(1), "VREM", "plain Q8", at, client=self.peer)
             self.check(number(1), "VADD", "plain Q8", *vector(random.Random(at), 20), f"new {at}", "M", 6, client=self.peer)
             self.assertEqual(plain(self.peer.call("VSIM", "plain Q8", "ELE", at + 1, "COUNT", 1)), [b"%d" % (at + 1)])
+
+    def test_the_graph_of_redis_is_taken_over_also_where_it_has_too_many_links(self):
+        chance = random.Random(1)
+        for m in 4, 16, 200:
+            self.peer.pipeline([("VADD", m, *vector(chance, 8), at, "M", m) for at in range(600)]
+                               + [("VREM", m, at) for at in range(0, 600, 3)])
+            self.check(OK, "RESTORE", m, 0, self.peer.call("DUMP", m).value)
+            ours, theirs = ([set(layer) for layer in plain(it.call("VLINKS", m, 1))] for it in (self.client, self.peer))
+            self.assertEqual(len(ours), len(theirs))
+            self.assertGreater(len(ours[-1] & theirs[-1]), len(ours[-1]) / 2)
+            searches = [("VSIM", m, *vector(chance, 8), "EF", 30, "COUNT", 3) for _ in range(50)]
+            truths = self.client.pipeline([(*words, "TRUTH") for words in searches])
+            self.assertGreater(sum(a == b for a, b in zip(self.client.pipeline(searches), truths)), 40)
 
     def test_projections_agree_in_many_dimensions(self):
         dims = [*range(1, 40), 300, 384, 768, 1536]

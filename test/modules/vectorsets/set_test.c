@@ -124,6 +124,25 @@ Test(vset, a_loaded_set_goes_on_like_the_original_to_the_last_link)
     exec_fixture_deinit(&other);
 }
 
+/* Linking a large set anew would take minutes, and a restore of a backup would time out. */
+Test(vset, restore_keeps_the_links)
+{
+    char *before[100];
+
+    for (uint32_t i = 0; i < 3 * GF_COUNT(before); i++)
+        add(i, vector_draw());
+    for (uint32_t i = GF_COUNT(before); i < 2 * GF_COUNT(before); i++)
+        run(&fixture, "VREM k e%u", i);
+    for (uint32_t i = 0; i < GF_COUNT(before); i++)
+        before[i] = strdup(run(&fixture, "VLINKS k e%u", i));
+    exec_dump_and_restore(&fixture);
+    for (uint32_t i = 0; i < GF_COUNT(before); i++) {
+        cr_assert_str_eq(run(&fixture, "VLINKS k e%u", i), before[i]);
+        free(before[i]);
+    }
+    exec_reload(&fixture);
+}
+
 /* The test suite of redis-py expects this of a hundred binary vectors that are all the same. */
 Test(vset, one_of_many_equal_vectors_is_on_an_upper_layer)
 {
