@@ -209,7 +209,7 @@ struct question {
 static void ask(struct gf_exec *x, struct question question)
 {
     struct curve curve = {.digest = next_existing(x)};
-    double number;
+    double number = 0;
 
     for (uint32_t i = x->args->index; curve.digest && i < x->args->count; i++) {
         if (!gf_sketch_passes(x, question.read(x->args->words[i], &number)))

@@ -348,7 +348,7 @@ static const char *range_read(const struct gf_args *args, struct bound bounds[2]
 static void vrange(struct gf_exec *x)
 {
     struct gf_vset_key key = gf_vset_key_next(x);
-    struct bound bounds[2];
+    struct bound bounds[2] = {0};
     int64_t count = -1;
     const char *error = range_read(x->args, bounds, &count);
 

@@ -1,4 +1,4 @@
-/* Dropped changes of lists, bitmaps and HyperLogLogs meet the other site's value. */
+/* Changes of lists, bitmaps and HyperLogLogs that have piled up, or were dropped. */
 #include <criterion/criterion.h>
 
 #include "modules/sites/value.h"
@@ -52,6 +52,20 @@ static void both_answer(const char *line, const char *answer)
     site_settle(&a, &b);
     EXEC_EXPECT(&a.exec, line, answer);
     cr_expect_eq(site_digest(&a, GF_SITE_DATA), site_digest(&b, GF_SITE_DATA), "%s", line);
+}
+
+Test(sites_overlay, no_field_is_torn_when_many_bits_wait)
+{
+    for (uint32_t i = 0; i < 2000; i++)
+        cr_assert_eq(site_run(&a, "BITFIELD k SET i64 #%u -1", i)[0], '*');
+    while (site_send(&a, &b)) {
+        for (uint32_t i = 0; i < 2000; i++) {
+            const char *reply = site_run(&b, "BITFIELD_RO k GET i64 #%u", i);
+
+            cr_assert(strstr(reply, ":0\r") || strstr(reply, ":-1\r"), "%s", reply);
+        }
+    }
+    both_answer("BITCOUNT k", ":128000\r\n");
 }
 
 /* Both sites drop the hint of the key, and compare it. */

@@ -789,17 +789,3 @@ Test(sites, changes_beside_a_draft_are_dropped_and_survive_it)
     cr_expect_not_null(gf_site_find(site_key(&a, KEY), GF_SITE_DRAFT));
     both_answer("SMISMEMBER k 7 8 old new", "*4\r\n:0\r\n:1\r\n:0\r\n:1\r\n");
 }
-
-Test(sites, no_field_is_torn_when_many_bits_wait)
-{
-    for (uint32_t i = 0; i < 2000; i++)
-        cr_assert_eq(site_run(&a, "BITFIELD k SET i64 #%u -1", i)[0], '*');
-    while (site_send(&a, &b)) {
-        for (uint32_t i = 0; i < 2000; i++) {
-            const char *reply = site_run(&b, "BITFIELD_RO k GET i64 #%u", i);
-
-            cr_assert(strstr(reply, ":0\r") || strstr(reply, ":-1\r"), "%s", reply);
-        }
-    }
-    both_answer("BITCOUNT k", ":128000\r\n");
-}
