@@ -262,6 +262,8 @@ static void trial_play(struct sim_trial *trial, const struct episode *episode)
     if (episode->play == replica_play && trial->type->id >= GF_TYPE_SERIES &&
         trial->type->id <= GF_TYPE_T_DIGEST)
         return; /* without an RDB form, it drops the replica */
+    if (episode->play == replica_play && trial->type->id == GF_TYPE_ARRAY)
+        return; /* the replica asks for the dumps of Valkey, which has no arrays */
     for (uint32_t attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         trial->number++;
         sim_cluster_say(cluster, "TRIAL %u: %s, fate %d", trial->number, trial->type->name,
