@@ -174,6 +174,9 @@ __attribute__((target("avx2"))) static double sum_avx2(const struct gf_vector_sp
 double gf_vector_sum_doubles(const struct gf_vector_space *space, enum gf_vector_term term,
                              const char *a, const char *b)
 {
+    if (space->type == GF_VECTOR_INT8 || space->type == GF_VECTOR_UINT8 ||
+        space->type == GF_VECTOR_BITS)
+        return SUM_FASTEST(space, term, a, b); /* their sums are exact */
     return sum_doubles(space->type, (struct operands){a, b, space->dim, term});
 }
 

@@ -128,3 +128,18 @@ Test(vector_space, the_longest_byte_vectors_do_not_overflow)
     memset(data, 0xff, sizeof(data));
     cr_assert(gf_vector_sum(&space, GF_VECTOR_PRODUCT, data, data) == 255.0 * 255 * space.dim);
 }
+
+/* A vector without a length takes the way of tiny floats, whose elements are wider. */
+Test(space, a_zero_vector_of_bytes_is_read_to_its_end_and_no_further)
+{
+    const char zero[8] = {0, 0, 0, 0, 0x40, 0x40, 0x40, 0x40};
+    const char other[8] = {1, 2, 3, 4, 0x40, 0x40, 0x40, 0x40};
+    const enum gf_vector_type types[] = {GF_VECTOR_INT8, GF_VECTOR_UINT8};
+
+    for (size_t i = 0; i < 2; i++) {
+        struct gf_vector_space space = {types[i], GF_VECTOR_COSINE, 4};
+
+        cr_expect_eq(
+            gf_vector_distance(&space, gf_vector_of(&space, zero), gf_vector_of(&space, other)), 1);
+    }
+}
