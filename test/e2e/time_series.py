@@ -250,6 +250,17 @@ class Layouts(Case):
     def test_rights(self):
         self.check_rights(self.client, self.connect())
 
+    def test_a_script_that_turns_out_long_before_its_first_write_begins_again(self):
+        with start_server("--durability", "none", "--command-slice-elements", 1) as server, server.client(60) as client:
+            for line in "TS.CREATE a", "TS.CREATE b", "TS.CREATERULE a b AGGREGATION sum 10":
+                ask(client, line)
+            for first in range(1, 2000, 200):
+                times, short = range(first, first + 200), [("EVAL", ADD_ALL, 0, "SET", "short", 1)] * 3
+                client.pipeline(short)   # a script that is known to be quick shares its turn with others
+                replies = client.pipeline(short + [
+                    ("EVAL", ADD_ALL, 0, "TS.MADD", *(word for time in times for word in ("a", time, 1)))])
+                self.assertEqual(plain(replies[-1]), list(times))
+
     def test_random_commands_and_restarts(self):
         options = ("--durability", "async", "--enable-debug-command", "yes")
         model = Model(random.Random(int(os.environ.get("SEED", 1))), KEYS)

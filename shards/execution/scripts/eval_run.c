@@ -165,6 +165,8 @@ enum gf_txn_verdict gf_eval_before_call(struct gf_eval_run *run, const struct gf
 
     if (!(flags & (GF_WRITE | GF_MAY_REPLICATE)))
         return GF_TXN_GO;
+    if (run->verdict != GF_TXN_GO)
+        return run->verdict; /* a pause within this call has ended the run */
     if (hold->may_restart && gf_eval_needs_token(hold->worker, run->script))
         verdict = run->batch->coordinator
                       ? hold->worker->scripts->over_nodes->want_token(run->batch)
