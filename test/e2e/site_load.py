@@ -40,7 +40,7 @@ WRITES = {
     "hll": ("PFADD K M", "PFMERGE K K", "PFCOUNT K"),
 }
 GENERIC = ("DEL K", "UNLINK K K", "PEXPIRE K T", "PERSIST K", "RENAME K K", "COPY K K REPLACE")
-EXPECTED = re.compile(rb"WRONGTYPE|CLUSTERDOWN|LOADING|TRYAGAIN|EXECABORT|INVALIDOBJ|.*(not an integer|float"
+EXPECTED = re.compile(rb"WRONGTYPE|CLUSTERDOWN|LOADING|TRYAGAIN|EXECABORT|INVALIDOBJ|Not found|.*(not an integer|float"
                       rb"|no such key|are the same|doesn't exist|wrong Redis type|overflow|was lost while)")
 
 
