@@ -130,7 +130,7 @@ Test(vector_space, the_longest_byte_vectors_do_not_overflow)
 }
 
 /* A vector without a length takes the way of tiny floats, whose elements are wider. */
-Test(space, a_zero_vector_of_bytes_is_read_to_its_end_and_no_further)
+Test(vector_space, a_zero_vector_of_bytes_is_read_to_its_end_and_no_further)
 {
     const char zero[8] = {0, 0, 0, 0, 0x40, 0x40, 0x40, 0x40};
     const char other[8] = {1, 2, 3, 4, 0x40, 0x40, 0x40, 0x40};
