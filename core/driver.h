@@ -41,6 +41,12 @@ enum gf_file_flag {
 };
 #define GF_FILE_BLOCK 4096u
 
+enum gf_listen_mode {
+    GF_LISTEN_ALONE,
+    GF_LISTEN_SHARED, /* with other cores, on the same port (SO_REUSEPORT) */
+    GF_LISTEN_TRIAL,  /* only fails as ALONE would: no client gets in, whom the close would reset */
+};
+
 /* A Unix domain socket to listen on. */
 struct gf_unix_socket {
     const char *path;
@@ -73,15 +79,16 @@ struct gf_driver_ops {
     const char *name; /* "io_uring", "epoll", "simulator" */
 
     /* Network. host is a numeric address or "*" / "::*" (all of IPv4 / IPv6); port 0 picks one.
-     * shared: several cores listen on the same port (SO_REUSEPORT).
      * Returns a handle, or GF_EADDRINUSE, GF_EACCES, GF_EINVAL (not an address), GF_EIO. */
-    int (*listen)(struct gf_driver *driver, const char *host, uint16_t port, bool shared);
+    int (*listen)(struct gf_driver *driver, const char *host, uint16_t port,
+                  enum gf_listen_mode mode);
     /* These four are NULL in a driver that has no real sockets.
      *
      * resolve           replaces a host name by its first IPv4 address, and leaves anything else.
      *                   It may block, so no core may call it
-     * listen_unix       replaces a socket that is at the path, but no other file (GF_EADDRINUSE).
-     *                   A handle, or an error; GF_EINVAL: the path is too long or the group unknown
+     * listen_unix       replaces a socket or an empty file at the path, but nothing else
+     *                   (GF_EADDRINUSE). A handle, or an error; GF_EINVAL: the path is too long or
+     *                   the group unknown
      * listen_undo       closes at once a listening socket on which no accept was started
      * listen_keepalive  tcp_keepalive_s for the connections that arrive from now on */
     void (*resolve)(struct gf_driver *driver, char *host, size_t capacity);

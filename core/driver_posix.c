@@ -243,7 +243,8 @@ void gf_posix_resolve(struct gf_driver *driver, char *host, size_t capacity)
     inet_ntop(AF_INET, &address.sin_addr, host, (socklen_t)capacity);
 }
 
-int gf_posix_listen(struct gf_driver *driver, const char *host, uint16_t port, bool shared)
+int gf_posix_listen(struct gf_driver *driver, const char *host, uint16_t port,
+                    enum gf_listen_mode mode)
 {
     struct gf_posix_driver *posix = (struct gf_posix_driver *)driver;
     union address address;
@@ -255,11 +256,11 @@ int gf_posix_listen(struct gf_driver *driver, const char *host, uint16_t port, b
     option_set(handle, SOL_SOCKET, SO_REUSEADDR, 1);
     if (address.any.sa_family == AF_INET6)
         option_set(handle, IPPROTO_IPV6, IPV6_V6ONLY, 1);
-    if (shared)
+    if (mode == GF_LISTEN_SHARED)
         option_set(handle, SOL_SOCKET, SO_REUSEPORT, 1);
     stream_options_set(posix, handle);
     if (bind(handle, &address.any, address_size(&address)) < 0 ||
-        listen(handle, (int)posix->options.backlog) < 0) {
+        (mode != GF_LISTEN_TRIAL && listen(handle, (int)posix->options.backlog) < 0)) {
         error = gf_posix_error(errno);
         /* An address no interface has is malformed from where we stand. */
         if (errno == EADDRNOTAVAIL)
@@ -282,7 +283,8 @@ int gf_posix_listen_unix(struct gf_driver *driver, const struct gf_unix_socket *
     if (strlen(file->path) >= sizeof(address.file.sun_path) || (file->group[0] && !group))
         return GF_EINVAL;
     memcpy(address.file.sun_path, file->path, strlen(file->path));
-    if (lstat(file->path, &old) == 0 && S_ISSOCK(old.st_mode))
+    if (lstat(file->path, &old) == 0 &&
+        (S_ISSOCK(old.st_mode) || (S_ISREG(old.st_mode) && old.st_size == 0)))
         (void)unlink(file->path); /* if that fails, so does bind */
     handle = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (handle < 0)

@@ -173,7 +173,8 @@ void gf_posix_wake(struct gf_driver *peer);
 void gf_posix_lookups_end(struct gf_posix_driver *posix);
 
 /* Rows of gf_driver_ops that are the same in both. */
-int gf_posix_listen(struct gf_driver *driver, const char *host, uint16_t port, bool shared);
+int gf_posix_listen(struct gf_driver *driver, const char *host, uint16_t port,
+                    enum gf_listen_mode mode);
 int gf_posix_listen_unix(struct gf_driver *driver, const struct gf_unix_socket *file);
 void gf_posix_resolve(struct gf_driver *driver, char *host, size_t capacity);
 bool gf_posix_look_up(struct gf_driver *driver, const char *host, char ret_ip[GF_ADDRESS_TEXT_MAX]);

@@ -47,6 +47,11 @@
 #define COMPLETIONS_FACTOR 8     /* completions per submission: multishots give many */
 #define SEND_SIZE_MAX (1u << 30) /* of one submission: the kernel's counts are 32 bits wide */
 
+#ifndef IORING_FEAT_NO_IOWAIT /* Linux 6.15 */
+#define IORING_FEAT_NO_IOWAIT (1u << 17)
+#define IORING_ENTER_NO_IOWAIT (1u << 7)
+#endif
+
 /* gf_op.state; 0 is idle. */
 enum uring_state {
     STATE_ACCEPT = 1,
@@ -77,6 +82,7 @@ _Static_assert(_Alignof(struct gf_op) > TAG_MASK, "tags live in the low bits of 
 struct uring_driver {
     struct gf_posix_driver posix;
     struct io_uring ring;
+    uint32_t wait_flags;     /* of io_uring_enter */
     struct gf_list quick;    /* gf_op.link: quick sends submitted or about to be */
     struct msghdr *messages; /* owned; one per submission slot, read when it is submitted */
     struct gf_uring_buffers buffers;
@@ -570,15 +576,26 @@ static uint32_t uring_completion(struct uring_driver *uring, uint64_t user_data,
     }
 }
 
-/* Submits, and waits for `count` completions, for timeout_ns (UINT64_MAX: for ever) at most. */
+/* Submits, and waits for `count` completions, for timeout_ns (UINT64_MAX: for ever) at most.
+ *
+ * The system counts that as waiting for the disk, unless it is told otherwise. liburing can tell it
+ * only since 2.10, so this makes the call itself. */
 static int uring_wait(struct uring_driver *uring, uint32_t count, uint64_t timeout_ns)
 {
+    struct io_uring *ring = &uring->ring;
     struct __kernel_timespec timeout = {.tv_sec = (long long)(timeout_ns / NS_PER_S),
                                         .tv_nsec = (long long)(timeout_ns % NS_PER_S)};
-    struct io_uring_cqe *cqe;
+    struct io_uring_getevents_arg arg = {.ts = timeout_ns == UINT64_MAX ? 0 : (uintptr_t)&timeout};
+    uint32_t flags = uring->wait_flags;
 
-    return io_uring_submit_and_wait_timeout(&uring->ring, &cqe, count,
-                                            timeout_ns == UINT64_MAX ? NULL : &timeout, NULL);
+    if (io_uring_sq_ready(ring) == 0 && io_uring_cq_ready(ring) >= count)
+        return 0;
+    if (uring->posix.file_ops == 0 && (ring->features & IORING_FEAT_NO_IOWAIT))
+        flags |= IORING_ENTER_NO_IOWAIT;
+    ring->sq.sqe_head = ring->sq.sqe_tail;
+    io_uring_smp_store_release(ring->sq.ktail, ring->sq.sqe_tail);
+    return io_uring_enter2((unsigned)ring->enter_ring_fd, io_uring_sq_ready(ring), count, flags,
+                           (void *)&arg, sizeof(arg));
 }
 
 /* Coalescing. Returns whether anything has come; if not, *timeout_ns is what is left of it. Not
@@ -690,7 +707,9 @@ static int uring_setup(struct uring_driver *uring)
         return GF_EMFILE;
     if (error < 0)
         return error == -ENOMEM ? GF_ENOMEM : GF_EUNSUPPORTED;
-    (void)io_uring_register_ring_fd(&uring->ring); /* saves a reference count per call, no more */
+    uring->wait_flags = IORING_ENTER_GETEVENTS | IORING_ENTER_EXT_ARG;
+    if (io_uring_register_ring_fd(&uring->ring) == 1) /* saves a reference count per call */
+        uring->wait_flags |= IORING_ENTER_REGISTERED_RING;
     uring->posix.ring_fd = uring->ring.ring_fd;
     uring->posix.completions = &uring->ring.cq;
     return GF_OK;

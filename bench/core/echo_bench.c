@@ -209,7 +209,8 @@ static int echo_start(struct gf_core *core, void *context)
     core->owner = echo;
     core->receive = echo_receive;
     ops = core->driver->ops;
-    handle = ops->listen(core->driver, "127.0.0.1", echo->setup->port, echo->setup->cores > 1);
+    handle = ops->listen(core->driver, "127.0.0.1", echo->setup->port,
+                         echo->setup->cores > 1 ? GF_LISTEN_SHARED : GF_LISTEN_ALONE);
     if (handle < 0)
         return handle;
     echo->accept.op.done = echo_accepted;

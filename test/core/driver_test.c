@@ -217,7 +217,7 @@ static void world_listen(const char *host)
     struct gf_address local;
     struct gf_address peer;
 
-    world.listener = world.a->ops->listen(world.a, host, 0, false);
+    world.listener = world.a->ops->listen(world.a, host, 0, GF_LISTEN_ALONE);
     cr_assert_geq(world.listener, 0);
     world.a->ops->addresses(world.a, world.listener, &local, &peer);
     world.port = address_port(&local);
@@ -542,7 +542,7 @@ DRIVER_TEST(says_when_a_connect_is_refused)
 {
     struct gf_address local;
     struct gf_address peer;
-    int handle = world.a->ops->listen(world.a, "127.0.0.1", 0, false);
+    int handle = world.a->ops->listen(world.a, "127.0.0.1", 0, GF_LISTEN_ALONE);
 
     cr_assert_geq(handle, 0);
     world.a->ops->addresses(world.a, handle, &local, &peer);
@@ -556,7 +556,7 @@ DRIVER_TEST(stops_a_connect_that_gets_no_answer)
 {
     struct gf_address local;
     struct gf_address peer;
-    int handle = world.a->ops->listen(world.a, "127.0.0.1", 0, false);
+    int handle = world.a->ops->listen(world.a, "127.0.0.1", 0, GF_LISTEN_ALONE);
 
     cr_assert_eq(listen(handle, 0), 0);
     world.a->ops->addresses(world.a, handle, &local, &peer);
@@ -587,19 +587,36 @@ DRIVER_TEST(says_why_it_cannot_listen)
     int first;
     int second;
 
-    cr_assert_eq(world.a->ops->listen(world.a, "127.0.0.1", world.port, false), GF_EADDRINUSE);
-    cr_assert_eq(world.a->ops->listen(world.a, "nonsense", 0, false), GF_EINVAL);
-    cr_assert_eq(world.a->ops->listen(world.a, "192.0.2.1", 0, false), GF_EINVAL);
+    cr_assert_eq(world.a->ops->listen(world.a, "127.0.0.1", world.port, GF_LISTEN_ALONE),
+                 GF_EADDRINUSE);
+    cr_assert_eq(world.a->ops->listen(world.a, "nonsense", 0, GF_LISTEN_ALONE), GF_EINVAL);
+    cr_assert_eq(world.a->ops->listen(world.a, "192.0.2.1", 0, GF_LISTEN_ALONE), GF_EINVAL);
 
-    first = world.a->ops->listen(world.a, "*", 0, true);
+    first = world.a->ops->listen(world.a, "*", 0, GF_LISTEN_SHARED);
     cr_assert_geq(first, 0);
     struct gf_address local;
     struct gf_address peer;
     world.a->ops->addresses(world.a, first, &local, &peer);
-    second = world.b->ops->listen(world.b, "*", address_port(&local), true);
+    second = world.b->ops->listen(world.b, "*", address_port(&local), GF_LISTEN_SHARED);
     cr_assert_geq(second, 0, "shared by two cores");
     close(first);
     close(second);
+}
+
+/* A client that waits for the port of a starting server must not get in, and then be reset. */
+DRIVER_TEST(a_trial_finds_a_listener_and_lets_nobody_in)
+{
+    int trial = world.a->ops->listen(world.a, "127.0.0.1", 0, GF_LISTEN_TRIAL);
+    int listens = 1;
+
+    cr_assert_geq(trial, 0);
+    cr_assert_eq(getsockopt(trial, SOL_SOCKET, SO_ACCEPTCONN, &listens, &(socklen_t){sizeof(int)}),
+                 0);
+    cr_expect_eq(listens, 0);
+    cr_expect_eq(world.a->ops->listen(world.a, "127.0.0.1", world.port, GF_LISTEN_TRIAL),
+                 GF_EADDRINUSE);
+    cr_expect_eq(world.a->ops->listen(world.a, "*", world.port, GF_LISTEN_TRIAL), GF_EADDRINUSE);
+    world.a->ops->listen_undo(world.a, trial);
 }
 
 static bool machine_has_ipv6(void)
@@ -617,7 +634,7 @@ DRIVER_TEST(speaks_ipv6)
 {
     struct gf_address local;
     struct gf_address peer;
-    int handle = world.b->ops->listen(world.b, "::1", 0, false);
+    int handle = world.b->ops->listen(world.b, "::1", 0, GF_LISTEN_ALONE);
 
     if (!machine_has_ipv6())
         cr_skip_test("no IPv6 here");

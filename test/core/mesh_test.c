@@ -222,7 +222,7 @@ Test(mesh, an_operation_of_a_visit_is_started_by_the_owner)
 
     pair_start_asleep();
     driver = pair.cores[1].driver;
-    closing.handle = driver->ops->listen(driver, "127.0.0.1", 0, false);
+    closing.handle = driver->ops->listen(driver, "127.0.0.1", 0, GF_LISTEN_ALONE);
     on_visit = close_begin;
     cr_assert(pair_post(1, true));
     cr_assert_eq(closing.state, 0);

@@ -282,9 +282,14 @@ class UnixSocket(FolderCase):
                 self.assertEqual(client.call("CONFIG", "SET", "port", str(server.port)), resp.OK)
             self.assertTrue(serves(server.port))
 
+    def test_an_empty_file_at_the_path_is_replaced(self):
+        path = self.write("", "socket")
+        with start_server("--unixsocket", path):
+            self.assertTrue(stat.S_ISSOCK(path.stat().st_mode))
+
     def test_what_cannot_work_is_refused(self):
         path = self.write("precious")
-        self.assertIn("cannot listen on unixsocket", self.mistakes("--unixsocket", path))
+        self.assertRegex(self.mistakes("--unixsocket", path), "cannot listen on unixsocket .* something else is at")
         self.assertEqual(path.read_text(), "precious")
         self.assertIn("too long", self.mistakes("--unixsocket", self.folder / ("s" * 120)))
         self.assertIn("needs a unixsocket", self.mistakes("--port", "0"))

@@ -160,9 +160,11 @@ static struct port *port_take(struct sim_driver *driver, int handle)
 
 /* ---- Accept and receive ---- */
 
-static int sim_driver_listen(struct gf_driver *base, const char *host, uint16_t port, bool shared)
+static int sim_driver_listen(struct gf_driver *base, const char *host, uint16_t port,
+                             enum gf_listen_mode mode)
 {
     struct sim_driver *driver = sim_driver_of(base);
+    bool shared = mode == GF_LISTEN_SHARED; /* it has no listen_undo, so a trial must serve */
     struct gf_memory_account *account = sim_driver_enter(driver);
     /* Every address is this machine's, if it is one of IPv4. */
     int handle = strchr(host, ':') ? GF_EINVAL : sim_listen(driver->machine, port, shared);

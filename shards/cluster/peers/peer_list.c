@@ -188,7 +188,7 @@ static bool has_local_address(const struct self *self, const struct gf_peer_name
     if (!driver->ops->listen_undo)
         return true;
     gf_host_resolve(driver, peer->host, ip);
-    handle = driver->ops->listen(driver, ip, 0, false);
+    handle = driver->ops->listen(driver, ip, 0, GF_LISTEN_TRIAL);
     if (handle >= 0)
         driver->ops->listen_undo(driver, handle);
     return handle >= 0;

@@ -177,8 +177,10 @@ static int listen_on_unix_socket(struct gf_worker *worker, char *ret_why, size_t
 
     if (handle < 0) {
         snprintf(ret_why, why_size, "cannot listen on unixsocket %s: %s", file.path,
-                 handle == GF_EINVAL ? "the path is too long, or unixsocketgroup is unknown"
-                                     : gf_error_text(handle));
+                 handle == GF_EADDRINUSE
+                     ? "something else is at that path; move it, or choose another"
+                 : handle == GF_EINVAL ? "the path is too long, or unixsocketgroup is unknown"
+                                       : gf_error_text(handle));
         return handle;
     }
     listener_add(worker, handle, LISTENER_UNIX);

@@ -109,6 +109,13 @@ static bool is_wildcard(const char *host)
     return host[strspn(host, "*0.:")] == '\0';
 }
 
+static bool hosts_overlap(const char *host, const char *other)
+{
+    bool same_family = !strchr(host, ':') == !strchr(other, ':');
+
+    return strcmp(host, other) == 0 || (same_family && (is_wildcard(host) || is_wildcard(other)));
+}
+
 /* Whether the old sockets cover this address, or a part of it. */
 static bool overlaps_old(const struct opening *opening, const char *host)
 {
@@ -119,10 +126,7 @@ static bool overlaps_old(const struct opening *opening, const char *host)
         (void)bind_parse(bind_of(opening, opening->old), old, &count, opening->why,
                          opening->why_size);
     for (uint32_t i = 0; i < count; i++) {
-        bool same_family = !strchr(host, ':') == !strchr(old[i].host, ':');
-
-        if (strcmp(host, old[i].host) == 0 ||
-            (same_family && (is_wildcard(host) || is_wildcard(old[i].host))))
+        if (hosts_overlap(host, old[i].host))
             return true;
     }
     return false;
@@ -163,12 +167,12 @@ static int open_port(struct opening *opening, const char *host, enum gf_port_kin
 {
     struct gf_driver *driver = opening->worker->core->driver;
     uint16_t port = port_of(opening, kind);
-    bool exclusive = is_first(opening, host, kind);
-    int handle = driver->ops->listen(driver, host, port, !exclusive);
+    enum gf_listen_mode mode = is_first(opening, host, kind) ? GF_LISTEN_TRIAL : GF_LISTEN_SHARED;
+    int handle = driver->ops->listen(driver, host, port, mode);
 
-    if (handle >= 0 && exclusive && driver->ops->listen_undo) {
+    if (handle >= 0 && mode == GF_LISTEN_TRIAL && driver->ops->listen_undo) {
         driver->ops->listen_undo(driver, handle);
-        handle = driver->ops->listen(driver, host, port, true);
+        handle = driver->ops->listen(driver, host, port, GF_LISTEN_SHARED);
     }
     if (handle < 0) {
         snprintf(opening->why, opening->why_size, "cannot listen on %s port %u: %s%s", host, port,
@@ -271,7 +275,7 @@ void gf_ports_close(const struct gf_ports *ports, struct gf_driver *driver)
 
 /* ---- before the cores do ------------------------------------------------------------------- */
 
-/* A listening socket that only asks whether the port is free. */
+/* A socket that only asks whether the port is free. */
 struct probe {
     struct gf_op op;
     int handle; /* negative: why not */
@@ -322,6 +326,17 @@ static int probes_judge(const struct probe *probes, const struct bind_address *a
     return opened > 0 || count == 0 ? GF_OK : listen_nowhere(ret_why, why_size);
 }
 
+/* Trials do not stand in each other's way, so the earlier addresses are compared by their text. */
+static int probe_open(const struct probe *probes, const struct bind_address *addresses,
+                      uint32_t index, uint16_t port, struct gf_driver *driver)
+{
+    for (uint32_t i = 0; i < index; i++) {
+        if (probes[i].handle >= 0 && hosts_overlap(addresses[i].host, addresses[index].host))
+            return GF_EADDRINUSE;
+    }
+    return driver->ops->listen(driver, addresses[index].host, port, GF_LISTEN_TRIAL);
+}
+
 int gf_ports_probe(const char *bind, uint16_t port, struct gf_driver *driver, char *ret_why,
                    size_t why_size)
 {
@@ -333,7 +348,7 @@ int gf_ports_probe(const char *bind, uint16_t port, struct gf_driver *driver, ch
     if (error != GF_OK || port == 0)
         return error;
     for (uint32_t i = 0; i < count; i++)
-        probes[i].handle = driver->ops->listen(driver, addresses[i].host, port, false);
+        probes[i].handle = probe_open(probes, addresses, i, port, driver);
     error = probes_judge(probes, addresses, count, port, ret_why, why_size);
     for (uint32_t i = 0; i < count; i++) {
         if (probes[i].handle >= 0)

@@ -31,10 +31,25 @@ Test(peer_list, has_one_spelling)
 Test(peer_list, refuses_mistakes)
 {
     static const char *const mistakes[] = {
-        "",          "a,b",      "a{1..4}",  "a{1..6}",     "a,b,A:6379",
-        "a,b,c:0",   "a,b,c:",   "a,b,:1",   "a,b,c:65536", "a,b,::1",
-        "a,b,[::1",  "a,b,[c]",  "a,b,c/d",  "a{2..0}",     "a{0..2",
-        "a{0-2}",    "a,b,[::1]x", "a{0..2}{0..0}", "a{0..18446744073709551615}",
+        "",
+        "a,b",
+        "a{1..4}",
+        "a{1..6}",
+        "a,b,A:6379",
+        "a,b,c:0",
+        "a,b,c:",
+        "a,b,:1",
+        "a,b,c:65536",
+        "a,b,::1",
+        "a,b,[::1",
+        "a,b,[c]",
+        "a,b,c/d",
+        "a{2..0}",
+        "a{0..2",
+        "a{0-2}",
+        "a,b,[::1]x",
+        "a{0..2}{0..0}",
+        "a{0..18446744073709551615}",
     };
 
     for (size_t i = 0; i < GF_COUNT(mistakes); i++)
@@ -56,9 +71,10 @@ static void fake_resolve(struct gf_driver *driver, char *host, size_t capacity)
         snprintf(host, capacity, "10.0.0.3");
 }
 
-static int fake_listen(struct gf_driver *driver, const char *host, uint16_t port, bool shared)
+static int fake_listen(struct gf_driver *driver, const char *host, uint16_t port,
+                       enum gf_listen_mode mode)
 {
-    (void)driver, (void)port, (void)shared;
+    (void)driver, (void)port, (void)mode;
     return strcmp(host, "10.0.0.3") == 0 || gf_host_is_loopback(host) ? 1 : GF_EINVAL;
 }
 
