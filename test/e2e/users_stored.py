@@ -59,7 +59,11 @@ class Stored(Case):
         self.start("--aclfile", self.file, "--durability", "sync")
         client, old = self.log_in(), self.connect()
         self.assertEqual(old.call("AUTH", "old", "x"), OK)
-        for text, error in (("user a on\nuser a off", ":2: Duplicate"), ("user a >open sesame", ":1: Syntax error$"),
+        for text, error in (("user a on\nuser a off", ":2: Duplicate"), ("user a on sesame ~*", ":1: rule 2 .not shown"),
+                            ("user a >open sesame", r":1: rule 2 \(not shown, since it may be a password\): Syntax error$"),
+                            ("user a on (~a >sesame +get)", ":1: [^']*not shown[^']*$"), ("user a #sesame", "rule 1 .not"),
+                            ("user a on >sesame ~* allcomands", ":1: 'allcomands': Syntax error$"),
+                            ("user a allkey nopass", ":1: 'allkey': Syntax error$"), ("user a %X~a", "'%X~a': Syntax"),
                             ("user a -flushal", "'-flushal': Unknown"), ("a on", "should start"), ("user", "name")):
             self.file.write_text(text)
             self.assertError(self.admin.call("ACL", "LOAD"), error)

@@ -198,15 +198,55 @@ void gf_users_edit_deinit(struct gf_users_edit *edit)
 
 /* ---- files ----------------------------------------------------------------------------------- */
 
-/* A wrong word of a file may be a piece of a password, so only the name of a command is shown. */
-static void why_censor(struct gf_buf *why)
+static bool is_password_rule(struct gf_bytes word)
+{
+    return gf_text_has_any(gf_text_head(word, 1), GF_BYTES("><#!"));
+}
+
+/* The number of a wrong word that may be a password; otherwise 0. A password with a space goes on
+ * behind its rule, and one without its > leaves the line with none.
+ *
+ * rest_size  bytes of `rules` behind that word
+ */
+static uint32_t secret_word_find(struct gf_bytes rules, size_t rest_size)
+{
+    bool has_password = false, follows_password = false, may_be_secret = false;
+    struct gf_bytes word, wrong = {0};
+    uint32_t number = 0;
+
+    while ((word = gf_word_list_next(&rules)).size > 0) {
+        if (rules.size >= rest_size) {
+            number++;
+            wrong = word;
+            may_be_secret = follows_password || gf_text_has_any(word, GF_BYTES("><#!"));
+        }
+        follows_password = is_password_rule(word);
+        has_password |= follows_password || gf_bytes_is(word, "nopass");
+    }
+    if (gf_text_has_any(gf_text_head(wrong, 1), GF_BYTES("+-")))
+        return 0;
+    if (gf_text_has_any(gf_text_head(wrong, 1), GF_BYTES("~%&")))
+        has_password = true;
+    return may_be_secret || !has_password ? number : 0;
+}
+
+/* ACL SETUSER's error, for a file: it names the wrong word, unless that may be a password. */
+static void why_censor(struct gf_buf *why, struct gf_bytes rules, size_t rest_size)
 {
     struct gf_bytes text = gf_buf_bytes(why);
-    const char *colon = memrchr(text.data, ':', text.size);
+    const char *reason = memrchr(text.data, ':', text.size);
+    uint32_t number = secret_word_find(rules, rest_size);
+    struct gf_buf told = {0};
 
-    if (gf_text_take(&text, "Error in ACL SETUSER modifier "))
-        gf_buf_consume(why,
-                       (size_t)((strchr("+-", text.data[1]) ? text.data : colon + 2) - why->data));
+    if (!gf_text_take(&text, "Error in ACL SETUSER modifier "))
+        return;
+    if (number == 0 && text.data[1] == '(' && gf_text_has_any(text, GF_BYTES("><#!")))
+        gf_buf_add_text(&told, "a selector (not shown, since it may hold a password)");
+    else if (number > 0)
+        gf_text_format(&told, "rule %u (not shown, since it may be a password)", number);
+    gf_buf_add(&told, told.size > 0 ? gf_text_skip(text, (size_t)(reason - text.data)) : text);
+    gf_buf_deinit(why);
+    *why = told;
 }
 
 /* Adds the id to those of the earlier lines. false: it is there already. */
@@ -224,13 +264,14 @@ static void line_add(struct gf_users_edit *edit, struct gf_bytes line, struct gf
 {
     struct gf_bytes name = gf_word_list_next(&line);
     struct gf_user *user = user_create(edit, name);
+    struct gf_bytes rest = line;
 
     if (!gf_user_name_is_valid(name))
         gf_buf_add_text(&edit->why, "a user needs a name");
     else if (!id_add(ids, user->id))
         gf_text_format(&edit->why, "Duplicate user '%s' found", user->name);
-    else if (!gf_user_apply_text(user, line, context_of(edit), &edit->why))
-        why_censor(&edit->why);
+    else if (!gf_user_apply_text(user, &rest, context_of(edit), &edit->why))
+        why_censor(&edit->why, line, rest.size);
     else
         user_add(edit, user);
     if (user->id == GF_USER_DEFAULT && user->passwords.size > 0 && differs_from_options(edit, user))

@@ -41,8 +41,8 @@ static void user_apply_or_reset(struct gf_user *user, struct gf_bytes rules)
 {
     struct gf_buf why = {0};
 
-    if (!gf_user_apply_text(user, rules, AS_STORED, &why))
-        (void)gf_user_apply_text(user, GF_BYTES("reset"), AS_STORED, &why); /* it cannot fail */
+    if (!gf_user_apply_text(user, &rules, AS_STORED, &why))
+        (void)gf_user_apply_text(user, &GF_BYTES("reset"), AS_STORED, &why); /* it cannot fail */
     gf_buf_deinit(&why);
 }
 

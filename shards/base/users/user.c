@@ -204,13 +204,13 @@ bool gf_user_apply(struct gf_user *user, const struct gf_bytes *words, uint32_t 
     return reader_finish(&reader);
 }
 
-bool gf_user_apply_text(struct gf_user *user, struct gf_bytes text, struct gf_rule_context context,
+bool gf_user_apply_text(struct gf_user *user, struct gf_bytes *rest, struct gf_rule_context context,
                         struct gf_buf *ret_why)
 {
     struct reader reader = {.user = user, .context = context, .why = ret_why};
 
-    while (text.size > 0) {
-        if (!reader_take(&reader, gf_word_list_next(&text)))
+    while (rest->size > 0) {
+        if (!reader_take(&reader, gf_word_list_next(rest)))
             return false;
     }
     return reader_finish(&reader);

@@ -41,14 +41,15 @@ void gf_user_release(struct gf_user *user);
 bool gf_user_name_is_valid(struct gf_bytes name);
 
 /* gf_user_apply - rules, as ACL SETUSER takes them. A selector may span several words.
- * gf_user_apply_text - the same for words between spaces.
+ * gf_user_apply_text - the same for words between spaces. It takes them off `rest`, up to and
+ * with the first that is wrong.
  *
  * ret_why    gets the error's text
  * Returns    false: a rule is wrong, and the user is half changed
  */
 bool gf_user_apply(struct gf_user *user, const struct gf_bytes *words, uint32_t count,
                    struct gf_rule_context context, struct gf_buf *ret_why);
-bool gf_user_apply_text(struct gf_user *user, struct gf_bytes text, struct gf_rule_context context,
+bool gf_user_apply_text(struct gf_user *user, struct gf_bytes *rest, struct gf_rule_context context,
                         struct gf_buf *ret_why);
 
 /* gf_user_format - appends its name, and rules that make it. */
