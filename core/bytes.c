@@ -318,40 +318,75 @@ bool gf_bytes_parse_double_loose(struct gf_bytes bytes, double *ret_value)
 }
 
 #define MEMORY_DIGITS_MAX 128 /* so many are no number to Redis, however many of them are zeroes */
+#define FRACTION_DIGITS_MAX 6 /* times the largest unit, they fit 64 bits */
+
+/* Takes the digits at the front of `rest`. */
+static struct gf_bytes digits_take(struct gf_bytes *rest)
+{
+    struct gf_bytes digits = {.data = rest->data};
+
+    while (digits.size < rest->size && rest->data[digits.size] >= '0' &&
+           rest->data[digits.size] <= '9')
+        digits.size++;
+    if (digits.size > 0)
+        *rest = (struct gf_bytes){rest->data + digits.size, rest->size - digits.size};
+    return digits;
+}
+
+/* Bytes of a unit; 0: there is no such unit. */
+static uint64_t unit_size(struct gf_bytes unit)
+{
+    static const char *const names[][4] = {
+        {"k", "kb", "ki", "kib"},
+        {"m", "mb", "mi", "mib"},
+        {"g", "gb", "gi", "gib"},
+        {"t", "tb", "ti", "tib"},
+    };
+    uint64_t decimal = 1;
+
+    for (size_t i = 0; i < GF_COUNT(names); i++) {
+        decimal *= 1000;
+        for (size_t k = 0; k < GF_COUNT(names[i]); k++) {
+            if (gf_bytes_is(unit, names[i][k]))
+                return k == 0 ? decimal : UINT64_C(1) << 10 * (i + 1);
+        }
+    }
+    return unit.size == 0 || gf_bytes_is(unit, "b");
+}
+
+/* Adds the digits behind a point, rounded down. There are no fractions of a byte. */
+static bool fraction_add(struct gf_bytes digits, uint64_t unit, uint64_t *value)
+{
+    uint64_t part = 0;
+    uint64_t whole = 1;
+
+    if (digits.size == 0 || digits.size > FRACTION_DIGITS_MAX || unit == 1)
+        return false;
+    for (size_t i = 0; i < digits.size; i++) {
+        part = part * 10 + (uint64_t)(digits.data[i] - '0');
+        whole *= 10;
+    }
+    return !__builtin_add_overflow(*value, part * unit / whole, value);
+}
 
 bool gf_bytes_parse_memory(struct gf_bytes bytes, uint64_t *ret_value)
 {
-    static const struct {
-        const char *name;
-        uint64_t factor;
-    } units[] = {
-        {"", 1},           {"b", 1},
-        {"k", 1000},       {"kb", 1024},
-        {"m", 1000000},    {"mb", 1024 * 1024},
-        {"g", 1000000000}, {"gb", 1024 * 1024 * 1024},
-    };
-    struct gf_bytes unit = bytes;
+    struct gf_bytes digits = digits_take(&bytes);
+    bool has_point = digits.size > 0 && bytes.size > 0 && bytes.data[0] == '.';
+    struct gf_bytes rest = has_point ? (struct gf_bytes){bytes.data + 1, bytes.size - 1} : bytes;
+    struct gf_bytes fraction = digits_take(&rest);
+    uint64_t unit = unit_size(rest);
     uint64_t value = 0;
-    size_t digits;
 
-    while (unit.size && unit.data[0] >= '0' && unit.data[0] <= '9') {
-        unit.data++;
-        unit.size--;
-    }
-    digits = bytes.size - unit.size;
-    if (digits >= MEMORY_DIGITS_MAX)
+    if (unit == 0 || digits.size >= MEMORY_DIGITS_MAX)
         return false;
-    if (digits > 0 && !digits_parse(bytes.data, digits, &value))
+    if (digits.size > 0 && !digits_parse(digits.data, digits.size, &value))
         value = UINT64_MAX; /* too many digits */
-    for (size_t i = 0; i < GF_COUNT(units); i++) {
-        if (!gf_bytes_is(unit, units[i].name))
-            continue;
-        if (__builtin_mul_overflow(value, units[i].factor, &value))
-            return false;
-        *ret_value = value;
-        return true;
-    }
-    return false;
+    if (__builtin_mul_overflow(value, unit, &value) ||
+        (has_point && !fraction_add(fraction, unit, &value)))
+        return false;
+    *ret_value = value;
+    return true;
 }
 
 /* "00" to "99". */

@@ -102,6 +102,7 @@ bool gf_bytes_parse_double(struct gf_bytes bytes, double *ret_value);
 bool gf_bytes_parse_double_loose(struct gf_bytes bytes, double *ret_value);
 
 /* gf_bytes_parse_memory - "100mb", "1g", "64k", "12" → bytes; k=1000, kb=1024 as in redis.conf.
+ * Beyond Redis: "1.5gb", "1tb", and "8Gi" or "8GiB" for "8gb".
  * Redis reads the number with strtoull: none is 0, and one above UINT64_MAX is UINT64_MAX. */
 bool gf_bytes_parse_memory(struct gf_bytes bytes, uint64_t *ret_value);
 

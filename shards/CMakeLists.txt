@@ -77,6 +77,7 @@ gf_library(shards
   admin/commands/conversion_record.c
   admin/commands/connection_command.c
   admin/commands/debug_command.c
+  admin/commands/delkeys_command.c
   admin/commands/disk_command.c
   admin/commands/figures_command.c
   admin/commands/function_command.c
@@ -629,6 +630,7 @@ gf_library(shards
   base/partitions/source_clock.c
   base/partitions/untouched.c
 
+  base/settings/cache.c
   base/settings/command_names.c
   base/settings/slot_metrics.c
   base/settings/user_line.c

@@ -194,7 +194,8 @@ static int serve(struct gf_settings *settings, struct start *start)
         return error;
     }
     if (server.settings.durability == GF_DURABILITY_NONE && !server.layout.has_peers)
-        gf_log_line(GF_LOG_NOTICE, "durability is none: no data is read from or kept on disk");
+        gf_log_line(GF_LOG_NOTICE,
+                    "durability is none: no data is loaded, and none outlasts this process");
     log_cold_files(&server);
     server.next_settings = settings;
     server.config_path = start->config_path;

@@ -17,6 +17,7 @@ extern const struct gf_module gf_acl_module;
 extern const struct gf_module gf_config_module;
 extern const struct gf_module gf_connection_module;
 extern const struct gf_module gf_debug_module;
+extern const struct gf_module gf_delkeys_module;
 extern const struct gf_module gf_disk_module;
 extern const struct gf_module gf_eval_module;
 extern const struct gf_module gf_script_kill_module;
@@ -71,6 +72,7 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_acl_module,
     &gf_config_module,
     &gf_debug_module,
+    &gf_delkeys_module,
     &gf_disk_module,
     &gf_archive_module,
     &gf_feed_module,

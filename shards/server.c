@@ -297,11 +297,25 @@ static void server_free_configuration(struct gf_server *server)
     gf_settings_deinit(&server->settings);
 }
 
+static uint16_t cores_choose(const struct gf_settings *settings, uint16_t machine_cores)
+{
+    uint16_t cores = gf_footprint_cores(settings, machine_cores);
+
+    if (settings->cores != 0)
+        return (uint16_t)settings->cores;
+    if (cores < machine_cores)
+        gf_log_line(GF_LOG_NOTICE,
+                    "cores: using %u of %u, because more would take too much of maxmemory; "
+                    "--cores overrules that",
+                    cores, machine_cores);
+    return cores;
+}
+
 int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
                    struct gf_driver *driver, char *ret_why, size_t why_size)
 {
     uint16_t machine_cores = gf_machine_cores();
-    uint16_t cores = (uint16_t)(settings->cores ? settings->cores : machine_cores);
+    uint16_t cores = cores_choose(settings, machine_cores);
     int error;
 
     *server = (struct gf_server){.tls = gf_tls_create()};

@@ -9,6 +9,7 @@
 #include "modules/registry.h"
 #include "modules/row.h"
 #include "modules/streams/streams.h"
+#include "shards/base/settings/scope.h"
 #include "shards/worker.h"
 
 static bool has_word(const struct gf_bytes *words, uint32_t count, const char *word)
@@ -35,11 +36,31 @@ static bool has_later_payload(const struct gf_bytes *words, uint32_t count)
     return count > 3 && gf_payload_is_later(words[3]);
 }
 
-static bool has_subkey_channels(const struct gf_bytes *words, uint32_t count)
+/* Release 0.3 knows only whole numbers, and Redis's units. */
+static bool has_later_size(const struct gf_option *row, struct gf_bytes value)
+{
+    static const char *const forms[] = {"*.*", "*[0-9]t*", "*[0-9][kmg]i*"};
+    bool is_later = row->type == GF_OPTION_SIZE && gf_text_has_any(value, GF_BYTES("%"));
+
+    if (row->type != GF_OPTION_SIZE &&
+        row->offset != offsetof(struct gf_settings, maxmemory_clients) &&
+        row->offset != offsetof(struct gf_settings, client_output_buffer_limit))
+        return false;
+    for (size_t i = 0; i < GF_COUNT(forms); i++)
+        is_later |= gf_bytes_match(gf_bytes_of(forms[i]), value, true);
+    return is_later;
+}
+
+static bool has_later_value(const struct gf_bytes *words, uint32_t count)
 {
     for (uint32_t i = 2; i + 1 < count; i += 2) {
-        if (gf_bytes_is(words[i], "notify-keyspace-events"))
-            return gf_text_has_any(words[i + 1], GF_BYTES("STIV"));
+        const struct gf_option *row = gf_settings_find(words[i]);
+
+        if (gf_settings_is_shared(row) && has_later_size(row, words[i + 1]))
+            return true;
+        if (gf_bytes_is(words[i], "notify-keyspace-events") &&
+            gf_text_has_any(words[i + 1], GF_BYTES("STIV")))
+            return true;
     }
     return false;
 }
@@ -84,7 +105,7 @@ static const struct gf_novelty novelties[] = {
     {.name = "bzmove", .version = 4},
     {.name = "zmovemember", .version = 4},
     {.name = "xreadgroup", .version = 4, .applies = gf_streams_read_has_caps},
-    {.name = "config|set", .version = 4, .applies = has_subkey_channels},
+    {.name = "config|set", .version = 4, .applies = has_later_value},
     {.name = "saddex", .version = 4},
     {.name = "sexpire", .version = 4},
     {.name = "spexpire", .version = 4},

@@ -75,8 +75,7 @@ static bool is_guard(const struct gf_option *row)
     return row->offset == offsetof(struct gf_settings, requirepass) ||
            row->offset == offsetof(struct gf_settings, sentinel_password) ||
            row->offset == offsetof(struct gf_settings, cluster_secret_file) ||
-           row->offset == offsetof(struct gf_settings, peers) ||
-           row->offset == offsetof(struct gf_settings, maxmemory);
+           row->offset == offsetof(struct gf_settings, peers) || gf_settings_is_memory_limit(row);
 }
 
 /* An empty variable or flag is often what is left of a template whose input was missing. */
@@ -102,13 +101,16 @@ static void set_option(struct gf_loader *loader, const struct gf_option *row, st
 {
     char why[256];
 
+    gf_loader_note_named(loader, row);
     if (gf_settings_set(loader->settings, row, value, why, sizeof(why)) != GF_OK)
         refuse_value(loader, row, value, why);
     else if (row->offset == offsetof(struct gf_settings, replicaof) && value.size > 0 &&
              !gf_source_address_parse(loader->settings->replicaof).host[0])
         refuse_value(loader, row, value, "it takes a host and a port");
-    else if (row->offset == offsetof(struct gf_settings, durability))
-        loader->names_durability = true;
+    else if (row->offset == offsetof(struct gf_settings, cache) && loader->settings->cache > 0)
+        loader->settings->maxmemory = loader->settings->cache;
+    else if (row->offset == offsetof(struct gf_settings, appendonly))
+        loader->asks_for_log = loader->settings->appendonly == GF_APPEND_YES;
     else if (row->offset == offsetof(struct gf_settings, appendfsync))
         loader->asks_for_sync = loader->settings->appendfsync == GF_APPEND_ALWAYS;
     else if (row->offset == offsetof(struct gf_settings, requirepass) && value.size > 0)

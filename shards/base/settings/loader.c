@@ -9,10 +9,26 @@
 
 void gf_loader_deinit(struct gf_loader *loader)
 {
+    gf_buf_deinit(&loader->named);
     gf_buf_deinit(&loader->passwords);
     gf_buf_deinit(&loader->user_hash);
     gf_buf_deinit(&loader->mistakes);
     gf_buf_deinit(&loader->warnings);
+}
+
+void gf_loader_note_named(struct gf_loader *loader, const struct gf_option *row)
+{
+    if (!gf_loader_has_named(loader, row))
+        gf_buf_add(&loader->named, (struct gf_bytes){(const char *)&row, sizeof(void *)});
+}
+
+bool gf_loader_has_named(const struct gf_loader *loader, const struct gf_option *row)
+{
+    for (size_t at = 0; at < loader->named.size; at += sizeof(void *)) {
+        if (memcmp(loader->named.data + at, &row, sizeof(void *)) == 0)
+            return true;
+    }
+    return false;
 }
 
 static __attribute__((format(printf, 3, 0))) void

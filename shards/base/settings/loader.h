@@ -11,6 +11,7 @@
 #include "core/buf.h"
 
 struct gf_driver;
+struct gf_option;
 struct gf_settings;
 
 struct gf_loader {
@@ -21,9 +22,10 @@ struct gf_loader {
     uint32_t depth;           /* files that are open */
     uint32_t files_count;     /* files that were read */
     bool gave_up;             /* files include each other: no further one is read */
-    bool names_durability;    /* `durability` itself was given */
     bool saves_nothing;       /* the last `save` was empty */
     bool asks_for_sync;       /* the last `appendfsync` was `always` */
+    bool asks_for_log;        /* the last `appendonly` was `yes` */
+    struct gf_buf named;      /* the rows of the options that were given, as pointers */
     struct gf_buf passwords;  /* the SHA-256 of each password given, in hexadecimal */
     struct gf_buf user_hash;  /* the same of the password of a `user` line */
     struct gf_buf mistakes;   /* one line for each */
@@ -37,6 +39,9 @@ struct gf_values {
 };
 
 void gf_loader_deinit(struct gf_loader *loader);
+
+void gf_loader_note_named(struct gf_loader *loader, const struct gf_option *row);
+bool gf_loader_has_named(const struct gf_loader *loader, const struct gf_option *row);
 
 /* gf_loader_complain, gf_loader_warn - note a mistake or a warning, with the place being read. */
 void gf_loader_complain(struct gf_loader *loader, const char *format, ...)

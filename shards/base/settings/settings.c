@@ -10,6 +10,7 @@
 #include "core/daemon.h"
 #include "core/error.h"
 #include "core/text.h"
+#include "core/thread.h"
 #include "protocol/rdb/format.h"
 #include "shards/base/settings/destinations.h"
 #include "shards/base/settings/list_option.h"
@@ -405,10 +406,31 @@ static int set_output_limits(struct gf_settings *settings, const struct gf_optio
     return gf_option_parse(row, settings, value, ret_why, why_size);
 }
 
+static bool is_percentage(struct gf_bytes value)
+{
+    return value.size > 0 && value.data[value.size - 1] == '%';
+}
+
+/* "80%" of what the machine or container has. The field holds bytes. */
+static int set_machine_share(struct gf_settings *settings, const struct gf_option *row,
+                             struct gf_bytes value, char *ret_why, size_t why_size)
+{
+    char text[GF_I64_TEXT_MAX];
+    uint64_t percent;
+
+    if (!gf_bytes_parse_u64(gf_text_head(value, value.size - 1), &percent) || percent < 1 ||
+        percent > 100) {
+        snprintf(ret_why, why_size, "argument must be a memory value, or 1%% to 100%%");
+        return GF_EINVAL;
+    }
+    value = gf_bytes_of_u64(text, gf_machine_memory_limit() / 100 * percent);
+    return gf_option_parse(row, settings, value, ret_why, why_size);
+}
+
 /* "1gb" or "5%". */
 static bool clients_limit_parse(struct gf_bytes value, uint64_t *ret_number, bool *ret_is_percent)
 {
-    *ret_is_percent = value.size > 0 && value.data[value.size - 1] == '%';
+    *ret_is_percent = is_percentage(value);
     if (!*ret_is_percent)
         return gf_bytes_parse_memory(value, ret_number) && *ret_number <= INT64_MAX;
     value.size--;
@@ -505,6 +527,8 @@ int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
         return set_output_limits(settings, row, value, ret_why, why_size);
     if (row->offset == offsetof(struct gf_settings, maxmemory_clients))
         return set_clients_limit(settings, row, value, ret_why, why_size);
+    if (gf_settings_is_memory_limit(row) && is_percentage(value))
+        return set_machine_share(settings, row, value, ret_why, why_size);
     if (row->offset == offsetof(struct gf_settings, unixsocketperm))
         return set_octal(settings, row, value, ret_why, why_size);
     if (gf_settings_is_list(row))

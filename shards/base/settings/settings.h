@@ -80,6 +80,13 @@ static inline bool gf_settings_is_users(const struct gf_option *row)
     return row && row->offset == offsetof(struct gf_settings, user);
 }
 
+/* gf_settings_is_memory_limit - maxmemory, or `cache`, which sets it. */
+static inline bool gf_settings_is_memory_limit(const struct gf_option *row)
+{
+    return row->offset == offsetof(struct gf_settings, maxmemory) ||
+           row->offset == offsetof(struct gf_settings, cache);
+}
+
 /* gf_settings_rows - the table behind flags, file, CONFIG and the reference page. */
 const struct gf_option *gf_settings_rows(size_t *ret_count);
 

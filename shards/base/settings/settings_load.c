@@ -15,6 +15,7 @@
 #include "core/text.h"
 #include "protocol/inline.h"
 #include "protocol/parser.h"
+#include "shards/base/settings/cache.h"
 #include "shards/base/settings/directive.h"
 #include "shards/base/settings/foreign.h"
 #include "shards/base/settings/old_line.h"
@@ -144,16 +145,22 @@ static void take_text(struct gf_loader *loader, const char *path, struct gf_byte
     loader->line = outer_line;
 }
 
+static bool names_durability(const struct gf_loader *loader)
+{
+    return gf_loader_has_named(loader, gf_settings_find(GF_BYTES("durability")));
+}
+
 int gf_settings_read(struct gf_settings *settings, struct gf_driver *driver, struct gf_bytes text)
 {
     struct gf_loader loader = {.settings = settings, .driver = driver};
     int error;
 
     take_text(&loader, "", text);
-    if (loader.names_durability)
+    if (names_durability(&loader))
         gf_settings_take_redis_words(settings);
     else
         gf_settings_derive_durability(settings, loader.saves_nothing);
+    gf_cache_set_defaults(&loader);
     error = loader.mistakes.size > 0 ? GF_EINVAL : GF_OK;
     gf_loader_deinit(&loader);
     return error;
@@ -446,7 +453,7 @@ static void take_overrides(struct gf_loader *loader, const struct gf_settings_so
     gf_settings_take_redis_words(settings);
     take_environment(loader, source->environment);
     take_flags(loader, source);
-    if (loader->names_durability)
+    if (names_durability(loader))
         return;
     if (settings->appendonly == GF_APPEND_AUTO)
         settings->appendonly = appendonly;
@@ -464,6 +471,7 @@ static void load(struct gf_loader *loader, const struct gf_settings_source *sour
     if (config_path)
         take_file(loader, config_path);
     take_overrides(loader, source);
+    gf_cache_set_defaults(loader);
     gf_user_line_check(loader);
     gf_foreign_check(loader);
     if (gf_settings_check(settings, why, sizeof(why)) != GF_OK)

@@ -128,6 +128,14 @@ static bool bars_way_back(const struct gf_settings *settings, const struct gf_op
             row->offset == offsetof(struct gf_settings, cluster_copied_from));
 }
 
+/* The options that it stands for are written instead. Behind them, `cache` would undo a CONFIG SET
+ * of maxmemory. */
+static bool is_shorthand(const struct gf_option *row)
+{
+    return row->offset == offsetof(struct gf_settings, cache) ||
+           gf_settings_follows_durability(row);
+}
+
 /* What the file does not say, or takes back further down or in a file that it includes. */
 static void append_missing(struct gf_buf *buf, const struct gf_settings *settings,
                            struct gf_driver *driver)
@@ -143,9 +151,9 @@ static void append_missing(struct gf_buf *buf, const struct gf_settings *setting
             append_users(buf, settings, &said);
         else if (gf_word_list_item_words(&rows[i]) > 0)
             append_items(buf, settings, &said, &rows[i]);
-        else if (gf_settings_differ(settings, &said, &rows[i]) &&
-                 !gf_settings_follows_durability(&rows[i]) && !gf_settings_is_indexes(&rows[i]) &&
-                 !gf_settings_is_destinations(&rows[i]) && !bars_way_back(settings, &rows[i]))
+        else if (gf_settings_differ(settings, &said, &rows[i]) && !is_shorthand(&rows[i]) &&
+                 !gf_settings_is_indexes(&rows[i]) && !gf_settings_is_destinations(&rows[i]) &&
+                 !bars_way_back(settings, &rows[i]))
             append_setting(buf, settings, &rows[i]);
     }
     gf_settings_deinit(&said);

@@ -378,9 +378,10 @@ static bool key_is_allowed(struct gf_user *user, const struct gf_rights_request 
 {
     for (uint32_t i = 0; i < user->selectors_count; i++) {
         struct gf_selector *selector = &user->selectors[i];
+        const struct gf_rules *keys = &selector->rules[GF_RULES_KEYS];
 
-        if (patterns_grant(&selector->rules[GF_RULES_KEYS], key, need) &&
-            selector_runs(selector, r))
+        if (patterns_grant(keys, key, need) && selector_runs(selector, r) &&
+            (need == GF_GRANT_READ || !is_barred_stream(keys, r, key)))
             return true;
     }
     return false;

@@ -31,7 +31,8 @@ struct gf_rights_request {
     uint32_t words_count;
     uint32_t db;
     uint32_t databases; /* of the server */
-    /* Or NULL. Only gf_rights_check reads them; a change of the settings frees them. */
+    /* Or NULL. Only gf_rights_check and gf_rights_allow_writing read them; a change of the
+     * settings frees them. */
     const struct gf_destinations *destinations;
 };
 

@@ -24,6 +24,7 @@
 #define WORKING_SIZE (15 * MIB) /* of a small limit, for keys and buffers */
 
 /* Parts of maxmemory, for all cores together. */
+#define CORES_PART 4 /* for those beyond the first, if the server chooses their number */
 #define OUTSIDE_PART 4
 #define OUTSIDE_PART_MAX 2
 #define HOLES_PART 6  /* count beside the code, with values on disk */
@@ -59,10 +60,27 @@ static uint64_t fixed_size(const struct gf_settings *settings, uint16_t cores)
     return size;
 }
 
+static uint64_t limit_min_mib(const struct gf_settings *settings, uint16_t cores)
+{
+    return fixed_size(settings, cores) / MIB + 1;
+}
+
+uint16_t gf_footprint_cores(const struct gf_settings *settings, uint16_t cores_max)
+{
+    uint64_t limit = settings->maxmemory;
+    uint16_t cores = cores_max;
+
+    while (cores > 1 && limit != 0 &&
+           (fixed_size(settings, cores) - fixed_size(settings, 1) > limit / CORES_PART ||
+            limit < limit_min_mib(settings, cores) * MIB))
+        cores--;
+    return cores;
+}
+
 int gf_footprint_check(const struct gf_settings *settings, uint16_t cores, char *ret_why,
                        size_t why_size)
 {
-    uint64_t min_mib = fixed_size(settings, cores) / MIB + 1;
+    uint64_t min_mib = limit_min_mib(settings, cores);
 
     if (settings->maxmemory == 0 || settings->maxmemory >= min_mib * MIB)
         return GF_OK;

@@ -18,6 +18,9 @@ struct gf_worker;
 int gf_footprint_check(const struct gf_settings *settings, uint16_t cores, char *ret_why,
                        size_t why_size);
 
+/* gf_footprint_cores - how many of `cores_max` leave most of maxmemory to the keys; at least 1. */
+uint16_t gf_footprint_cores(const struct gf_settings *settings, uint16_t cores_max);
+
 /* gf_footprint_fits - an empty server would have room for `size` bytes. There must be a limit. */
 bool gf_footprint_fits(const struct gf_worker *worker, size_t size);
 
