@@ -79,6 +79,15 @@ class Chart(Case):
             text = self.render(CHART, "spread=true" + values)
             self.assertEqual(re.findall(r"--maxmemory-policy=(.*)", text), policies, values)
 
+    def test_a_cache_is_one_option_if_its_image_knows_that(self):
+        old = ["durability=none", "maxmemory=768mb"]
+        for values, flags in (("", ["cache=768mb"]), (",options.maxmemory=75%", ["cache=75%"]),
+                              (",options.maxmemory-policy=noeviction", ["cache=768mb"]),
+                              (",image=gofish:0.3.0", old), (",cachePolicy=null", old), (",copies=3", old[1:]),
+                              (",options.maxmemory=null", old[:1]), (",options.maxmemory=0", [old[0], "maxmemory=0"])):
+            text = self.render(CHART, "spread=true" + values)
+            self.assertEqual(re.findall(r"- --((?:cache|durability|maxmemory)=.*)", text), flags, values)
+
     def test_a_database_forms_only_by_the_job_of_its_installation(self):
         for values, waits, has_job in (("", True, True), ("spread=true,copies=3", True, True),
                                        ("image=gofish:mine,tls.secretName=t,tls.verifyClients=true", True, True),

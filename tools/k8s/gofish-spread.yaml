@@ -102,11 +102,10 @@ spec:
             - --node-name=$(POD).gofish.$(NAMESPACE).svc
             - --cluster-leaders=spread
             - --cluster-copies=1
-            - --durability=none
+            - --cache=768mb
             - --maxmemory-policy=allkeys-hits
             - --sigterm-keeps-majority=yes
             - --cores=1
-            - --maxmemory=768mb
           env:
             - name: NAMESPACE
               valueFrom:

@@ -95,7 +95,7 @@ restore:
 # Any options of docs/options.md. Put "yes", "no" and numbers in quotes.
 options:
   cores: "1"
-  maxmemory: 768mb # about three quarters of the memory limit
+  maxmemory: 768mb # about three quarters of the memory limit; since release 0.4 also 75%
 
 resources:
   requests: {cpu: 250m, memory: 1Gi}

@@ -27,7 +27,9 @@
 {{- end }}
 {{- $policy := .Values.cachePolicy }}
 {{- $isBefore3 := regexMatch `:v?0\.[12]([^0-9/:][^/:]*)?$` (.Values.image | splitList "@" | first) }}
-{{- if or $isBefore3 (hasKey (.Values.options | default dict) "maxmemory-policy") }}
+{{- $knowsCache := not (regexMatch `:v?0\.[123]([^0-9/:][^/:]*)?$` (.Values.image | splitList "@" | first)) }}
+{{- $options := .Values.options | default dict }}
+{{- if or $isBefore3 (hasKey $options "maxmemory-policy") }}
   {{- $policy = "" }}
 {{- end }}
 {{- $cold := .Values.cold | default dict }}
@@ -49,6 +51,9 @@
   {{- if not (contains "--maxmemory-policy=" (join " " $args)) }}
     {{- $policy = "" }}
   {{- end }}
+  {{- if and (eq (first .spec.template.spec.containers).image $.Values.image) (not (contains "--cache=" (join " " $args))) }}
+    {{- $knowsCache = false }}
+  {{- end }}
   {{- $wasSpread := has "--cluster-leaders=spread" $args }}
   {{- if and $converts $wasSpread }}
     {{- fail "restore.from needs a new release" }}
@@ -68,6 +73,11 @@
     {{- fail "replicas needs spread, and must be at least size and copies" }}
   {{- end }}
   {{- $replicas = int . }}
+{{- end }}
+{{- /* --cache would give a policy to a cache that has none, and a size to one without a limit. */}}
+{{- $cacheSize := and $cache $knowsCache (or $policy (hasKey $options "maxmemory-policy")) (ne (toString $options.maxmemory) "0") $options.maxmemory }}
+{{- if $cacheSize }}
+  {{- $options = omit $options "maxmemory" }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -187,7 +197,11 @@ spec:
             {{- end }}
             - --cluster-copies={{ $copies }}
             {{- if $cache }}
+            {{- if $cacheSize }}
+            - --cache={{ $cacheSize }}
+            {{- else }}
             - --durability=none
+            {{- end }}
             {{- with $policy }}
             - --maxmemory-policy={{ . }}
             {{- end }}
@@ -216,7 +230,7 @@ spec:
             - --tls-auth-clients=no
             {{- end }}
             {{- end }}
-            {{- range $option, $value := .Values.options }}
+            {{- range $option, $value := $options }}
             - {{ printf "--%s=%v" $option $value | toYaml }}
             {{- end }}
           env:
