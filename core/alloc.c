@@ -34,11 +34,11 @@
 #include "core/assert.h"
 #include "core/defrag.h"
 #include "core/extent.h"
+#include "core/pages.h"
 #include "core/reserve.h"
 
 #define BLOCK_SIZE_MIN 16  /* smaller blocks would not be 16-byte aligned */
 #define BLOCK_ALIGNMENT 16 /* what mimalloc and glibc give from BLOCK_SIZE_MIN on */
-#define ALIGNMENT_MAX 4096 /* one page */
 #define JUNK 0xa5
 #define JUNK_SIZE_MAX 4096 /* bytes at the start of a block */
 
@@ -426,7 +426,7 @@ void *gf_alloc_aligned(enum gf_memory_kind kind, size_t size, size_t alignment)
 
     GF_ASSERT(alignment != 0);
     GF_ASSERT((alignment & (alignment - 1)) == 0);
-    GF_ASSERT(alignment <= ALIGNMENT_MAX);
+    GF_ASSERT(alignment <= GF_PAGE_SIZE || alignment == gf_system_page_size());
 
     if (alignment < BLOCK_ALIGNMENT)
         alignment = BLOCK_ALIGNMENT;

@@ -53,7 +53,7 @@ void *gf_alloc_zero(enum gf_memory_kind kind, size_t size);
 /* gf_alloc_try - the same, but NULL when there is no memory: for sizes that a client chose. */
 void *gf_alloc_try(enum gf_memory_kind kind, size_t size);
 
-/* gf_alloc_aligned - alignment a power of two, at most 4096. Freed with gf_free. */
+/* gf_alloc_aligned - alignment a power of two up to 4096, or a system page. Freed with gf_free. */
 void *gf_alloc_aligned(enum gf_memory_kind kind, size_t size, size_t alignment);
 /* gf_realloc_aligned - a block as gf_alloc_aligned gives it, which begins with the first `used`
  * bytes of `block`; NULL is fine for that. */

@@ -6,8 +6,8 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/error.h"
+#include "core/pages.h"
 
-#define ALIGNMENT 4096   /* a page, as the kernel wants it */
 #define RECYCLE_BATCH 32 /* buffers given back at once */
 #define GROW_COUNT 4     /* buffers added at once */
 #define ALLOWED_MIN 16
@@ -68,8 +68,8 @@ int gf_uring_buffers_init(struct gf_uring_buffers *buffers, struct io_uring *uri
 
     GF_ASSERT((count & (count - 1)) == 0);
     *buffers = (struct gf_uring_buffers){.size = size, .count = count, .allowed = count};
-    buffers->ring =
-        gf_alloc_aligned(GF_MEMORY_BUFFERS, count * sizeof(struct io_uring_buf), ALIGNMENT);
+    buffers->ring = gf_alloc_aligned(GF_MEMORY_BUFFERS, count * sizeof(struct io_uring_buf),
+                                     gf_system_page_size());
     buffers->data = gf_alloc_zero(GF_MEMORY_BUFFERS, count * sizeof(*buffers->data));
     io_uring_buf_ring_init(buffers->ring);
     registration.ring_addr = (uintptr_t)buffers->ring;

@@ -1,6 +1,8 @@
 /* Each size of slots has a range of addresses and an array of notes, one for each slot ever used:
  * the free ones form two stacks through them, those with memory behind them and the bare ones.
  *
+ * Memory is counted in pages of 4 KiB, and every count is a whole number of system pages.
+ *
  * The kernel is called without the lock: a slot is on no stack then, so it is the caller's alone.
  *
  * What takes long for many pages is done for some of them: a large extent gets most of its memory
@@ -20,6 +22,7 @@
 #include <unistd.h>
 
 #include "core/assert.h"
+#include "core/pages.h"
 
 #define PAGE_SHIFT 12u
 #define SLOT_SHIFT_MIN 15u /* 32 KiB */
@@ -35,6 +38,8 @@
 #define GROWN_SIZE ((size_t)1 << 20)  /* ... and so do these, if they outgrew one already */
 #define PAGES_AT_ONCE 256u            /* given memory, or giving it back, in one go: 0.1 ms */
 #define NONE UINT32_MAX
+
+_Static_assert((PAGES_AT_ONCE << PAGE_SHIFT) % GF_SYSTEM_PAGE_SIZE_MAX == 0, "whole system pages");
 
 struct note {
     uint32_t pages; /* that may have memory behind them, from the first on */
@@ -62,6 +67,7 @@ struct extents {
     _Atomic uintptr_t begin; /* of all ranges */
     _Atomic uintptr_t end;   /* 0: there are none */
     uint32_t range_shift;    /* addresses of one class */
+    uint32_t page_mask;      /* bytes of a system page, less one */
     bool counted;            /* the system counts what could be touched: no slot is too large */
     uint32_t next_class;     /* that gives up memory when too much is kept */
     _Atomic size_t used;     /* pages behind slots in use */
@@ -124,8 +130,9 @@ static void extents_init(void)
     char *range;
 
     /* The server refuses larger pages. The tools do without extents there. */
-    if (sysconf(_SC_PAGESIZE) != 1 << PAGE_SHIFT)
+    if (gf_system_page_size() > GF_SYSTEM_PAGE_SIZE_MAX)
         return;
+    extents.page_mask = (uint32_t)gf_system_page_size() - 1;
     while (!(range = reserve((size_t)CLASSES << shift))) {
         if (--shift < RANGE_SHIFT_MIN)
             return;
@@ -163,7 +170,7 @@ static uint32_t class_of(size_t size)
 
 static uint32_t pages_of(size_t size)
 {
-    return (uint32_t)((size + ((size_t)1 << PAGE_SHIFT) - 1) >> PAGE_SHIFT);
+    return (uint32_t)(((size + extents.page_mask) & ~(size_t)extents.page_mask) >> PAGE_SHIFT);
 }
 
 static size_t size_of(size_t pages)
@@ -343,7 +350,7 @@ static bool take(size_t size, size_t roomy_size, struct place *ret_place)
         if (class_is_roomy(index) && place_take(index, pages, ret_place))
             return true;
     }
-    return place_take(class_of(size), pages, ret_place);
+    return place_take(class_of(size_of(pages)), pages, ret_place);
 }
 
 void *gf_extent_take(size_t size)
@@ -409,7 +416,7 @@ static size_t keep_max(void)
     size_t used = atomic_load_explicit(&extents.used, memory_order_relaxed);
 
     used -= used < extents.used_before ? used : extents.used_before;
-    return pages_of(KEEP_SIZE) + used / KEEP_PART;
+    return (KEEP_SIZE >> PAGE_SHIFT) + used / KEEP_PART;
 }
 
 /* Free slots give back what is more than `keep` pages, but no more than `budget`. False: there was
@@ -451,7 +458,7 @@ bool gf_extent_settle(void)
 
 void gf_extent_populate(char *bytes, size_t size)
 {
-    size_t before = (uintptr_t)bytes % size_of(1);
+    size_t before = (uintptr_t)bytes & (gf_system_page_size() - 1);
 
     (void)madvise(bytes - before, before + size, MADV_POPULATE_WRITE); /* a wish; Linux 5.14 */
 }
@@ -519,10 +526,12 @@ size_t gf_extent_clean_offset(const void *extent)
 
 void gf_extent_discard(const void *address, size_t size)
 {
-    size_t skipped = -(uintptr_t)address % size_of(1);
+    uintptr_t mask = gf_system_page_size() - 1;
+    uintptr_t begin = ((uintptr_t)address + mask) & ~mask;
+    uintptr_t end = ((uintptr_t)address + size) & ~mask;
 
-    if (gf_extent_holds(address) && size > skipped)
-        pages_release((char *)(uintptr_t)address + skipped, (size - skipped) >> PAGE_SHIFT);
+    if (gf_extent_holds(address) && begin < end)
+        pages_release((char *)begin, (end - begin) >> PAGE_SHIFT);
 }
 
 void gf_extent_mark(void *extent, bool is_marked)

@@ -9,6 +9,8 @@
  *   |##  |    |### |       |#####   |        |       |       |####
  *   +----+----+----+-- … --+--------+--------+-- … --+-- … --+---------------
  *
+ * The pages are the system's: where those have 64 KiB, so has the smallest extent.
+ *
  * Some of the freed slots keep their memory for those who come next: 1 MiB, and a 64th of what is
  * in use. No call takes longer for a large extent than for one of 1 MiB, but for a resize that has
  * to move it; the largest are in slots that they do not outgrow, as long as there are some. There

@@ -8,10 +8,10 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/pages.h"
 
 #define STACK_SIZE (512u * 1024u) /* the deepest JSON path takes half, or more under a sanitizer */
-#define GUARD_SIZE 4096u
-#define FREE_MAX 4u /* stacks kept */
+#define FREE_MAX 4u               /* stacks kept */
 
 /* Only the C library knows how to switch a shadow stack. */
 #if defined(__x86_64__) && !(defined(__CET__) && (__CET__ & 2))
@@ -216,7 +216,7 @@ static char *stack_create(size_t size)
 
     if (stack == MAP_FAILED)
         return NULL;
-    if (mprotect(stack, GUARD_SIZE, PROT_NONE) != 0) {
+    if (mprotect(stack, gf_system_page_size(), PROT_NONE) != 0) {
         munmap(stack, size);
         return NULL;
     }

@@ -7,6 +7,7 @@
  *
  * Free pieces of a chunk form a stack through their (first) notes. A piece is either resident (it
  * may have memory behind it) or bare (never touched, or trimmed); resident ones are taken first.
+ * A system page is held while a piece on it is not bare, or the chunk's header lies on it.
  *
  * A fresh chunk gets its memory in runs of 4 pages: one huge page at once stops the caller for up
  * to 3 ms where the host must find memory too (measured), single pages cost a fault each. A chunk
@@ -19,6 +20,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "core/alloc.h"
 #include "core/assert.h"
@@ -29,8 +31,7 @@
 #define TRIM_CHUNKS_MAX 256u /* looked at in one call */
 #define TRIM_ABOVE_PAGES 64u /* 256 KiB of free pages, and a 128th of those in use, may stay */
 #define POPULATE_PAGES 4u
-#define NONE 0u                     /* page 0 holds notes and is never free */
-#define FIRST GF_PAGES_HEADER_COUNT /* page index of a chunk's first piece */
+#define NONE 0u /* page 0 holds notes and is never free */
 
 /* The first bytes of a chunk: where the notes of pages 0 to 3 would be. */
 struct chunk {
@@ -39,17 +40,18 @@ struct chunk {
     uint16_t bare;           /* of the first free piece without, NONE */
     uint16_t resident_count; /* pieces on the two stacks */
     uint16_t bare_count;
-    uint16_t populated; /* fresh pages below this index have memory already */
-    bool asked_huge;    /* for a huge page */
+    uint16_t populated;  /* fresh pages below this index have memory already */
+    uint16_t held_count; /* pages in the system pages that are held */
+    bool asked_huge;     /* for a huge page */
     struct gf_reservation *reservation;
+    uint64_t
+        holders[GF_PAGES_CHUNK_COUNT / 64]; /* by first page: the header, and pieces not bare */
 };
 
 _Static_assert(sizeof(struct chunk) <= GF_PAGES_HEADER_COUNT * GF_PAGE_NOTE_SIZE,
                "the header must not reach the first note in use");
-/* Pages of a piece, by kind. */
-static const uint8_t lengths[] = {1, GF_RUN_SHORT_PAGES, GF_RUN_PAGES, GF_RUN_LONG_PAGES};
 
-#define KINDS (sizeof(lengths) / sizeof(lengths[0]))
+#define KINDS 4u /* pages, and the three runs */
 
 /* A free piece's note. */
 struct free_note {
@@ -61,12 +63,15 @@ struct kind {
     struct gf_chunks *source; /* shared by all kinds */
     uint32_t pages;           /* of a piece */
     uint32_t pieces;          /* of a chunk */
+    uint32_t first;           /* page index of a chunk's first piece */
+    uint32_t system_pages;    /* pages in a system page */
     struct gf_list available; /* chunk.link: chunks with free pieces */
     struct gf_link *trimmed;  /* the last one of these that was trimmed; the list's head: none */
     size_t empty;             /* chunks without used pieces: 0 or 1 after each call */
     _Atomic size_t chunks;    /* taken from the source */
     _Atomic size_t used;      /* pieces in use */
     _Atomic size_t resident;  /* free pieces that may have memory behind them */
+    _Atomic size_t held;      /* the sum of the chunks' held_count */
 };
 
 struct gf_pages {
@@ -75,6 +80,18 @@ struct gf_pages {
     struct gf_chunks source;
     struct kind kinds[KINDS];
 };
+
+size_t gf_system_page_size(void)
+{
+    return (size_t)getpagesize();
+}
+
+uint32_t gf_pages_round(uint32_t count)
+{
+    uint32_t system_pages = (uint32_t)(gf_system_page_size() / GF_PAGE_SIZE);
+
+    return (count + system_pages - 1) & ~(system_pages - 1);
+}
 
 /* Under the lock there is one writer. */
 static void figure_add(_Atomic size_t *figure, size_t count)
@@ -102,7 +119,7 @@ static struct kind *kind_of(struct gf_pages *pages, uint32_t length)
 {
     uint32_t index = 0;
 
-    while (lengths[index] != length) {
+    while (pages->kinds[index].pages < length) {
         index++;
         GF_ASSERT(index < KINDS);
     }
@@ -112,6 +129,46 @@ static struct kind *kind_of(struct gf_pages *pages, uint32_t length)
 static uint32_t chunk_free_count(const struct chunk *chunk)
 {
     return (uint32_t)chunk->resident_count + chunk->bare_count;
+}
+
+/* Is the system page of the piece at `index` held for something else? */
+static bool chunk_shares(const struct kind *kind, const struct chunk *chunk, uint32_t index)
+{
+    uint64_t others = chunk->holders[index / 64] & ~(UINT64_C(1) << index % 64);
+    uint32_t begin = index % 64 & ~(kind->system_pages - 1);
+
+    return (others >> begin & ((UINT64_C(1) << kind->system_pages) - 1)) != 0;
+}
+
+/* Pages that get and lose their memory together with a piece. */
+static uint32_t kind_span(const struct kind *kind)
+{
+    return kind->pages > kind->system_pages ? kind->pages : kind->system_pages;
+}
+
+/* A bare piece is taken. */
+static void chunk_hold(struct kind *kind, struct chunk *chunk, uint32_t index)
+{
+    if (!chunk_shares(kind, chunk, index)) {
+        chunk->held_count = (uint16_t)(chunk->held_count + kind_span(kind));
+        figure_add(&kind->held, kind_span(kind));
+    }
+    chunk->holders[index / 64] |= UINT64_C(1) << index % 64;
+}
+
+/* A free piece becomes bare. False: the system refuses, and nothing has changed. */
+static bool chunk_release(struct kind *kind, struct chunk *chunk, uint32_t index)
+{
+    if (!chunk_shares(kind, chunk, index)) {
+        void *begin = chunk_page(chunk, index & ~(kind->system_pages - 1));
+
+        if (madvise(begin, kind_span(kind) * (size_t)GF_PAGE_SIZE, MADV_DONTNEED) != 0)
+            return false;
+        chunk->held_count = (uint16_t)(chunk->held_count - kind_span(kind));
+        figure_add(&kind->held, -(size_t)kind_span(kind));
+    }
+    chunk->holders[index / 64] &= ~(UINT64_C(1) << index % 64);
+    return true;
 }
 
 /* Off the list. A trim that would go on before this chunk goes on there all the same. */
@@ -139,7 +196,8 @@ static bool kind_add_chunk(struct kind *kind, bool at_once)
 {
     struct gf_reservation *reservation = NULL;
     struct chunk *chunk = gf_chunks_take(kind->source, &reservation);
-    uint32_t index = FIRST;
+    uint16_t header_count = (uint16_t)gf_pages_round(GF_PAGES_HEADER_COUNT);
+    uint32_t index = kind->first;
 
     if (!chunk)
         return false;
@@ -147,16 +205,19 @@ static bool kind_add_chunk(struct kind *kind, bool at_once)
         gf_chunks_want_huge(reservation, chunk, true);
         pages_populate(chunk, GF_PAGES_CHUNK_COUNT);
     }
-    *chunk = (struct chunk){.bare = (uint16_t)FIRST,
+    *chunk = (struct chunk){.bare = (uint16_t)kind->first,
                             .bare_count = (uint16_t)kind->pieces,
-                            .populated = at_once ? GF_PAGES_CHUNK_COUNT : GF_PAGES_HEADER_COUNT,
+                            .populated = at_once ? GF_PAGES_CHUNK_COUNT : header_count,
+                            .held_count = header_count,
                             .asked_huge = at_once,
-                            .reservation = reservation};
+                            .reservation = reservation,
+                            .holders = {1}};
     for (uint32_t i = 1; i < kind->pieces; i++, index += kind->pages)
         chunk_note(chunk, index)->next = (uint16_t)(index + kind->pages);
     chunk_note(chunk, index)->next = NONE;
     gf_list_push_front(&kind->available, &chunk->link);
     figure_add(&kind->chunks, 1);
+    figure_add(&kind->held, header_count);
     kind->empty++;
     return true;
 }
@@ -166,6 +227,7 @@ static void kind_remove_chunk(struct kind *kind, struct chunk *chunk)
     kind_unlist(kind, chunk);
     figure_add(&kind->resident, -(size_t)chunk->resident_count);
     figure_add(&kind->chunks, -(size_t)1);
+    figure_add(&kind->held, -(size_t)chunk->held_count);
     kind->empty--;
     gf_chunks_give(kind->source, chunk->reservation, chunk);
 }
@@ -174,7 +236,9 @@ static void kind_init(struct kind *kind, struct gf_chunks *source, uint32_t page
 {
     kind->source = source;
     kind->pages = pages;
-    kind->pieces = (GF_PAGES_CHUNK_COUNT - FIRST) / pages;
+    kind->first = pages == 1 ? GF_PAGES_HEADER_COUNT : gf_pages_round(GF_PAGES_HEADER_COUNT);
+    kind->pieces = (GF_PAGES_CHUNK_COUNT - kind->first) / pages;
+    kind->system_pages = gf_pages_round(1);
     gf_list_init(&kind->available);
     kind->trimmed = &kind->available.head;
 }
@@ -187,14 +251,19 @@ static void kind_deinit(struct kind *kind)
     while ((link = gf_list_peek_front(&kind->available)) != NULL)
         kind_remove_chunk(kind, gf_container(link, struct chunk, link));
     GF_ASSERT(kind->chunks == 0);
+    GF_ASSERT(kind->held == 0);
 }
 
 struct gf_pages *gf_pages_create(void)
 {
+    const uint32_t lengths[KINDS] = {1, gf_pages_round(GF_RUN_SHORT_PAGES),
+                                     gf_pages_round(GF_RUN_PAGES),
+                                     gf_pages_round(GF_RUN_LONG_PAGES)};
     struct gf_pages *pages = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*pages));
     int error = pthread_mutex_init(&pages->lock, NULL);
 
     GF_ASSERT(error == 0);
+    GF_ASSERT(gf_system_page_size() <= GF_SYSTEM_PAGE_SIZE_MAX);
     gf_chunks_init(&pages->source);
     for (uint32_t i = 0; i < KINDS; i++)
         kind_init(&pages->kinds[i], &pages->source, lengths[i]);
@@ -228,7 +297,7 @@ void gf_pages_destroy(struct gf_pages *pages)
 /* Memory for the fresh pages from `index` on. */
 static void chunk_populate(struct chunk *chunk, uint32_t index)
 {
-    uint32_t end = index + POPULATE_PAGES;
+    uint32_t end = index + gf_pages_round(POPULATE_PAGES);
 
     if (end > GF_PAGES_CHUNK_COUNT)
         end = GF_PAGES_CHUNK_COUNT;
@@ -252,6 +321,7 @@ static uint32_t chunk_pop(struct kind *kind, struct chunk *chunk, bool *ret_bare
         GF_ASSERT(index != NONE);
         chunk->bare = chunk_note(chunk, index)->next;
         chunk->bare_count--;
+        chunk_hold(kind, chunk, index);
     }
     return index;
 }
@@ -295,16 +365,17 @@ void *gf_pages_take(struct gf_pages *pages)
 {
     bool bare;
 
-    return kind_take(pages, kind_of(pages, 1), &bare);
+    return kind_take(pages, &pages->kinds[0], &bare);
 }
 
 void *gf_pages_take_run(struct gf_pages *pages, uint32_t length)
 {
+    struct kind *kind = kind_of(pages, length);
     bool bare = false;
-    void *run = kind_take(pages, kind_of(pages, length), &bare);
+    void *run = kind_take(pages, kind, &bare);
 
     if (run && bare)
-        pages_populate(run, length);
+        pages_populate(run, kind->pages);
     return run;
 }
 
@@ -314,8 +385,8 @@ static void kind_give(struct gf_pages *pages, struct kind *kind, void *piece)
     uint32_t index = (uint32_t)(((uintptr_t)piece & (GF_PAGES_CHUNK_SIZE - 1)) / GF_PAGE_SIZE);
 
     GF_ASSERT((uintptr_t)piece % GF_PAGE_SIZE == 0);
-    GF_ASSERT(index >= FIRST);
-    GF_ASSERT((index - FIRST) % kind->pages == 0);
+    GF_ASSERT(index >= kind->first);
+    GF_ASSERT((index - kind->first) % kind->pages == 0);
 
     pthread_mutex_lock(&pages->lock);
     if (chunk_free_count(chunk) == 0)
@@ -335,7 +406,7 @@ static void kind_give(struct gf_pages *pages, struct kind *kind, void *piece)
 
 void gf_pages_give(struct gf_pages *pages, void *page)
 {
-    kind_give(pages, kind_of(pages, 1), page);
+    kind_give(pages, &pages->kinds[0], page);
 }
 
 void gf_pages_give_run(struct gf_pages *pages, void *run, uint32_t length)
@@ -346,12 +417,6 @@ void gf_pages_give_run(struct gf_pages *pages, void *run, uint32_t length)
 static size_t kind_used_pages(const struct kind *kind)
 {
     return figure(&kind->used) * kind->pages;
-}
-
-static size_t kind_held_pages(const struct kind *kind)
-{
-    return (figure(&kind->used) + figure(&kind->resident)) * kind->pages +
-           figure(&kind->chunks) * GF_PAGES_HEADER_COUNT;
 }
 
 size_t gf_pages_used_size(const struct gf_pages *pages)
@@ -368,7 +433,7 @@ size_t gf_pages_held_size(const struct gf_pages *pages)
     size_t count = 0;
 
     for (uint32_t i = 0; i < KINDS; i++)
-        count += kind_held_pages(&pages->kinds[i]);
+        count += figure(&pages->kinds[i].held);
     return count * GF_PAGE_SIZE;
 }
 
@@ -384,9 +449,8 @@ static uint32_t chunk_trim(struct kind *kind, struct chunk *chunk, uint32_t coun
     for (; count < count_max && chunk->resident != NONE; count++) {
         uint32_t index = chunk->resident;
         struct free_note *note = chunk_note(chunk, index);
-        size_t size = kind->pages * (size_t)GF_PAGE_SIZE;
 
-        if (madvise(chunk_page(chunk, index), size, MADV_DONTNEED) != 0)
+        if (!chunk_release(kind, chunk, index))
             break; /* the piece stays resident; nothing else is lost */
         chunk->resident = note->next;
         chunk->resident_count--;
@@ -441,9 +505,9 @@ static uint32_t stack_count(const struct kind *kind, struct chunk *chunk, uint32
     uint32_t count = 0;
 
     for (; index != NONE; index = chunk_note(chunk, index)->next) {
-        GF_ASSERT(index >= FIRST);
+        GF_ASSERT(index >= kind->first);
         GF_ASSERT(index < GF_PAGES_CHUNK_COUNT);
-        GF_ASSERT((index - FIRST) % kind->pages == 0);
+        GF_ASSERT((index - kind->first) % kind->pages == 0);
         GF_ASSERT(count < kind->pieces);
         count++;
     }

@@ -14,6 +14,10 @@
  * The note of a page belongs to whoever holds the page (of a run, the notes of all its pages).
  * Address → chunk → note is arithmetic.
  *
+ * The system gives and takes memory in pages of its own, which may have 16 or 64 KiB. A run is then
+ * longer, so that it has whole system pages to itself. Single pages share one, whose memory goes
+ * back with the last of them.
+ *
  * Any thread may take and give pages: a lock is held for some ten nanoseconds, once for each page
  * or run, and for microseconds where the system is asked for memory or given some back. Nothing
  * here is booked: a page is booked by its holder.
@@ -36,8 +40,14 @@
 #define GF_PAGE_NOTE_SIZE 32u
 #define GF_PAGES_CHUNK_COUNT (GF_PAGES_CHUNK_SIZE / GF_PAGE_SIZE)
 #define GF_PAGES_HEADER_COUNT (GF_PAGES_CHUNK_COUNT * GF_PAGE_NOTE_SIZE / GF_PAGE_SIZE)
+#define GF_SYSTEM_PAGE_SIZE_MAX 65536u
 
 struct gf_pages;
+
+/* gf_system_page_size - bytes of a page of the kernel, GF_PAGE_SIZE at least. */
+size_t gf_system_page_size(void);
+/* gf_pages_round - `count` pages, rounded up to whole system pages. */
+uint32_t gf_pages_round(uint32_t count);
 
 /* gf_pages_create - a source of pages; one for the whole program is meant. */
 struct gf_pages *gf_pages_create(void);
@@ -51,7 +61,7 @@ void gf_pages_give(struct gf_pages *pages, void *page);
 
 /* gf_pages_take_run, gf_pages_give_run - the same for a run.
  *
- * length     its pages: one of GF_RUN_…_PAGES
+ * length     one of GF_RUN_…_PAGES, rounded or not; the run has gf_pages_round of it
  */
 void *gf_pages_take_run(struct gf_pages *pages, uint32_t length);
 void gf_pages_give_run(struct gf_pages *pages, void *run, uint32_t length);

@@ -3,7 +3,8 @@
  * were never used and are on no list.
  *
  * A run is a page like any other, only larger: its first page's note is the one, those of the
- * others say how far back it is.
+ * others say how far back it is. Where system pages are larger than 4 KiB, all classes have runs,
+ * so that the memory of an evacuated page can always go back to the system.
  */
 #include "core/slab.h"
 
@@ -27,7 +28,7 @@
 #define BORROW_PAGES_MAX 8u /* a class with fewer takes blocks of larger ones */
 #define FREE_PART 32u       /* of the blocks in use: so many may be free */
 #define FREE_PART_TIGHT 256u
-#define BLOCKS_MAX (GF_PAGE_SIZE / 16u)
+#define BLOCKS_MAX (GF_SYSTEM_PAGE_SIZE_MAX / 16u)
 
 /* The note of a slab's page. */
 struct gf_slab_page {
@@ -47,7 +48,7 @@ _Static_assert(sizeof(struct gf_slab_page) == GF_PAGE_NOTE_SIZE, "notes are an a
 /* Offsets are in units of 8 bytes, so that 16 bits reach the end of a run. */
 #define UNIT_SHIFT 3u
 
-_Static_assert(GF_RUN_LONG_SIZE >> UNIT_SHIFT < NONE, "they do");
+_Static_assert((GF_RUN_LONG_SIZE + GF_SYSTEM_PAGE_SIZE_MAX) >> UNIT_SHIFT < NONE, "they do");
 
 /* Classes 2 .. 32 are multiples of 8, in single pages. Behind them come those of short runs (up to
  * 1 KiB), of runs (up to 4 KiB) and of long ones. Blocks of a run are so many to it: */
@@ -123,7 +124,7 @@ size_t gf_slab_run_size(size_t size)
     return class_size(class_of(size));
 }
 
-/* Pages of a page or run. */
+/* Pages of a page or run, before they are rounded. */
 static uint32_t class_pages(uint32_t class)
 {
     if (class <= CLASS_SMALL_LAST)
@@ -133,22 +134,18 @@ static uint32_t class_pages(uint32_t class)
     return class <= CLASS_RUN_LAST ? GF_RUN_PAGES : GF_RUN_LONG_PAGES;
 }
 
-static uint32_t class_page_size(uint32_t class)
+static uint32_t class_blocks(const struct gf_slab *slab, uint32_t class)
 {
-    return class_pages(class) * GF_PAGE_SIZE;
-}
-
-static uint32_t class_blocks(uint32_t class)
-{
-    return class_page_size(class) / class_size(class);
+    return slab->classes[class].page_size / class_size(class);
 }
 
 /* What a page costs besides its blocks: the rest behind the last one, and the note. */
-static int64_t class_overhead(uint32_t class)
+static int64_t class_overhead(const struct gf_slab *slab, uint32_t class)
 {
-    uint32_t size = class_page_size(class);
+    uint32_t size = slab->classes[class].page_size;
 
-    return size - class_blocks(class) * class_size(class) + size / GF_PAGE_SIZE * GF_PAGE_NOTE_SIZE;
+    return size - class_blocks(slab, class) * class_size(class) +
+           size / GF_PAGE_SIZE * GF_PAGE_NOTE_SIZE;
 }
 
 /* The note that speaks for the page or run of a block. */
@@ -165,10 +162,11 @@ static char *page_block(const struct gf_slab_page *page, uint32_t offset)
 }
 
 /* Nothing left to take. */
-static bool page_is_full(const struct gf_slab_page *page, uint32_t block_size)
+static bool page_is_full(const struct gf_slab *slab, const struct gf_slab_page *page,
+                         uint32_t block_size)
 {
-    return page->free == NONE &&
-           ((uint32_t)page->fresh << UNIT_SHIFT) + block_size > class_page_size(page->class);
+    return page->free == NONE && ((uint32_t)page->fresh << UNIT_SHIFT) + block_size >
+                                     slab->classes[page->class].page_size;
 }
 
 static void partial_push(struct gf_slab *slab, struct gf_slab_page *page)
@@ -207,6 +205,8 @@ void gf_slab_init(struct gf_slab *slab, struct gf_pages *pages)
 
     GF_ASSERT(pages != NULL);
     *slab = (struct gf_slab){.pages = pages};
+    for (uint32_t class = 0; class < GF_SLAB_CLASSES; class ++)
+        slab->classes[class].page_size = gf_pages_round(class_pages(class)) * GF_PAGE_SIZE;
     error = pthread_mutex_init(&slab->lock, NULL);
     GF_ASSERT(error == 0);
 }
@@ -248,8 +248,8 @@ void gf_slab_leave(struct gf_slab *slab)
 
 static struct gf_slab_page *slab_add_page(struct gf_slab *slab, uint32_t class)
 {
-    uint32_t length = class_pages(class);
-    uint32_t size = length * GF_PAGE_SIZE;
+    uint32_t size = slab->classes[class].page_size;
+    uint32_t length = size / GF_PAGE_SIZE;
     void *address =
         length == 1 ? gf_pages_take(slab->pages) : gf_pages_take_run(slab->pages, length);
     struct gf_slab_page *page;
@@ -264,21 +264,21 @@ static struct gf_slab_page *slab_add_page(struct gf_slab *slab, uint32_t class)
     partial_push(slab, page);
     slab->classes[class].pages++;
     slab->pages_size += size;
-    gf_memory_add(GF_MEMORY_DATA, class_overhead(class));
+    gf_memory_add(GF_MEMORY_DATA, class_overhead(slab, class));
     return page;
 }
 
 static void slab_remove_page(struct gf_slab *slab, struct gf_slab_page *page)
 {
     void *address = gf_page_of_note(page);
-    uint32_t length = class_pages(page->class);
-    uint32_t size = length * GF_PAGE_SIZE;
+    uint32_t size = slab->classes[page->class].page_size;
+    uint32_t length = size / GF_PAGE_SIZE;
 
     if (!page->evacuating)
         partial_remove(slab, page);
     slab->classes[page->class].pages--;
     slab->pages_size -= size;
-    gf_memory_add(GF_MEMORY_DATA, -class_overhead(page->class));
+    gf_memory_add(GF_MEMORY_DATA, -class_overhead(slab, page->class));
     BLOCK_UNPOISON(address, size);
     if (length == 1)
         gf_pages_give(slab->pages, address);
@@ -337,7 +337,7 @@ static void *slab_take(struct gf_slab *slab, size_t size)
     page->used++;
     slab->classes[page->class].used++;
     slab->used_size += block_size;
-    if (page_is_full(page, block_size))
+    if (page_is_full(slab, page, block_size))
         partial_remove(slab, page);
     gf_memory_add(GF_MEMORY_DATA, block_size);
     return block;
@@ -347,7 +347,7 @@ static void slab_give(struct gf_slab *slab, void *block)
 {
     struct gf_slab_page *page = page_of(block);
     uint32_t block_size = class_size(page->class);
-    bool was_full = page_is_full(page, block_size);
+    bool was_full = page_is_full(slab, page, block_size);
 
     GF_ASSERT(page->slab == slab);
     GF_ASSERT(page->used > 0);
@@ -401,7 +401,7 @@ static bool class_is_sparse(const struct gf_slab *slab, uint32_t class)
 
     if (c->pages < 3)
         return false;
-    blocks = class_blocks(class);
+    blocks = class_blocks(slab, class);
     return c->pages * blocks - c->used >
            2 * blocks + c->used / (slab->is_tight ? FREE_PART_TIGHT : FREE_PART);
 }
@@ -422,10 +422,11 @@ static uint32_t page_blocks(const struct gf_slab_page *page, void **ret_blocks)
 {
     uint32_t size = class_size(page->class);
     uint32_t units = size >> UNIT_SHIFT;
-    bool is_free[BLOCKS_MAX] = {false};
+    bool is_free[BLOCKS_MAX];
     uint32_t count = 0;
     uint16_t offset = page->free;
 
+    memset(is_free, false, page->fresh / units);
     while (offset != NONE) {
         char *block = page_block(page, offset);
 
@@ -470,7 +471,7 @@ bool gf_slab_evacuate(struct gf_slab *slab, void (*move)(void *context, void *bl
 static void class_check(const struct gf_slab *slab, uint32_t class)
 {
     const struct gf_slab_class *c = &slab->classes[class];
-    uint32_t blocks = class_blocks(class);
+    uint32_t blocks = class_blocks(slab, class);
     uint32_t partial = 0;
     uint32_t used = 0;
     void *live[BLOCKS_MAX];
@@ -497,7 +498,7 @@ void gf_slab_check(const struct gf_slab *slab)
 
     for (uint32_t class = 2; class <= CLASS_LAST; class ++) {
         class_check(slab, class);
-        pages_size += (size_t)slab->classes[class].pages * class_page_size(class);
+        pages_size += (size_t)slab->classes[class].pages * slab->classes[class].page_size;
         used_size += (size_t)slab->classes[class].used * class_size(class);
     }
     GF_ASSERT(slab->pages_size == pages_size);

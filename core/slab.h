@@ -35,6 +35,7 @@ struct gf_slab_class {
     struct gf_slab_page *partial_last; /* partial the longest, so likely with the most */
     uint32_t pages;                    /* pages, or runs, of this class */
     uint32_t used;                     /* blocks in use */
+    uint32_t page_size;                /* bytes of each: whole system pages */
 };
 
 struct gf_slab {

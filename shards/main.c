@@ -219,17 +219,15 @@ static int serve(struct gf_settings *settings, struct start *start)
     return error;
 }
 
-/* The kernel rounds a release up to its own page, and would clear the data next to a free one. */
+/* Only some embedded processors have pages that are too large for a slab. */
 static bool page_size_fits(void)
 {
-    long size = sysconf(_SC_PAGESIZE);
+    size_t size = gf_system_page_size();
 
-    if (size != GF_PAGE_SIZE)
-        fprintf(stderr,
-                "gofish: this kernel has pages of %ld KiB, but gofish returns memory in pages of "
-                "4 KiB and would lose data: boot a kernel with pages of 4 KiB\n",
-                size / 1024);
-    return size == GF_PAGE_SIZE;
+    if (size > GF_SYSTEM_PAGE_SIZE_MAX)
+        fprintf(stderr, "gofish: this kernel has pages of %zu KiB; boot one with at most %u KiB\n",
+                size / 1024, GF_SYSTEM_PAGE_SIZE_MAX / 1024);
+    return size <= GF_SYSTEM_PAGE_SIZE_MAX;
 }
 
 static int run(struct gf_settings *settings, const char *config_path,

@@ -33,6 +33,11 @@ gf_test(shards support/follower_fixture.c support/node_fixture.c support/pair_fi
         support/relay_fixture.c)
 
 add_subdirectory(module)
+foreach(kib 16 64)
+  gf_add_test(large_pages_${kib} BUILDS quick LIMIT 300 COVERS core test/module/large_pages.c
+              COMMAND env GF_PAGE_KIB=${kib} LD_PRELOAD=$<TARGET_FILE:large_pages>
+                      $<TARGET_FILE:test_core> --jobs 1 --filter "@(alloc|extent|fiber|pages|slab)/*")
+endforeach()
 add_subdirectory(e2e)
 add_subdirectory(chaos)
 add_subdirectory(mix)

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/pages.h"
+
 #define EXTENTS 200u
 #define MIB ((size_t)1 << 20)
 
@@ -61,7 +63,7 @@ Test(extent, keeps_what_was_written_and_gives_memory_back)
         cr_assert_not_null(extents[i]);
         cr_assert(gf_extent_holds(extents[i]));
         cr_assert_geq(gf_extent_size(extents[i]), sizes[i]);
-        cr_assert_leq(gf_extent_size(extents[i]), sizes[i] + sizes[i] / 15 + 4096);
+        cr_assert_leq(gf_extent_size(extents[i]), sizes[i] + sizes[i] / 15 + gf_system_page_size());
         extent_fill(extents[i], 0, sizes[i], i);
     }
     for (uint32_t i = 0; i < EXTENTS; i++) {
@@ -98,6 +100,18 @@ Test(extent, grows_and_shrinks)
     gf_extent_give(extent);
 }
 
+Test(extent, a_discard_spares_the_bytes_around_it)
+{
+    const size_t from = 5000, to = MIB - 5000;
+    char *extent = memset(gf_extent_take(MIB), 1, MIB);
+
+    gf_extent_discard(extent + from, to - from);
+    cr_assert_null(memchr(extent, 0, from));
+    cr_assert_eq(extent[MIB / 2], 0);
+    cr_assert_null(memchr(extent + to, 0, MIB - to));
+    gf_extent_give(extent);
+}
+
 /* A sanitizer's shadow of what was used is resident as well: nothing to be seen there. */
 #if !defined(__SANITIZE_THREAD__) && !defined(__SANITIZE_ADDRESS__)
 static size_t resident_size(void)
@@ -124,7 +138,7 @@ Test(extent, only_what_is_used_is_resident)
     }
     memset(large, 1, 300 * MIB / 8);
     large = gf_extent_resize(large, 600 * MIB / 8);
-    cr_assert_lt(resident_size() - before, (41 + 75 + 4) * MIB);
+    cr_assert_lt(resident_size() - before, (41 + 75 + 4) * MIB + 40 * gf_system_page_size());
     gf_extent_give(large);
     for (uint32_t i = 0; i < 40; i++)
         gf_extent_give(extents[i]);

@@ -233,14 +233,17 @@ Test(pages, chunks_come_and_go)
         }
         gf_pages_check(pages);
         cr_assert_eq(gf_pages_used_size(pages), 2000 * GF_PAGE_SIZE);
-        /* Every second page stays: no chunk can go, but its free pages can. */
-        for (uint32_t i = 0; i < 2000; i += 2)
-            gf_pages_give(pages, taken[i]);
+        /* Every second system page stays: no chunk can go, but its free pages can. */
+        for (uint32_t i = 0; i < 2000; i++)
+            if ((uintptr_t)taken[i] & gf_system_page_size())
+                gf_pages_give(pages, taken[i]);
         for (uint32_t i = 0; i < 100; i++)
             gf_pages_trim(pages);
         gf_pages_check(pages);
         cr_assert_lt(gf_pages_held_size(pages), 1400 * GF_PAGE_SIZE);
-        for (uint32_t i = 1; i < 2000; i += 2) {
+        for (uint32_t i = 0; i < 2000; i++) {
+            if ((uintptr_t)taken[i] & gf_system_page_size())
+                continue;
             cr_assert_eq(((unsigned char *)taken[i])[GF_PAGE_SIZE - 1], i % 256);
             gf_pages_give(pages, taken[i]);
         }
@@ -292,18 +295,37 @@ Test(slab, evacuation_packs_large_blocks)
     world_close(w);
 }
 
+/* Eviction frees blocks anywhere. If no memory went back, it would go on and empty the cache. */
+Test(slab, evacuation_of_small_blocks_gives_memory_back)
+{
+    struct world *w = world_open();
+    size_t before;
+
+    for (uint32_t i = 0; i < BLOCKS; i++)
+        block_take(w, i, GF_SLAB_SMALL_SIZE_MAX);
+    before = gf_pages_held_size(w->pages);
+    for (uint32_t i = 0; i < BLOCKS; i++)
+        if (world_random(w, 4) == 0)
+            block_give(w, i);
+    while (gf_slab_evacuate(&w->slab, block_move, w) || gf_pages_trim(w->pages))
+        continue;
+    cr_assert_lt(gf_pages_held_size(w->pages), before / 8 * 7);
+    world_give_all(w);
+    world_close(w);
+}
+
 static void runs_come_and_go(uint32_t length)
 {
     struct gf_pages *pages = gf_pages_create();
     static unsigned char *runs[200];
     void *page = gf_pages_take(pages);
-    const uint32_t size = length * GF_PAGE_SIZE;
+    const uint32_t size = gf_pages_round(length) * GF_PAGE_SIZE;
 
     for (uint32_t round = 0; round < 3; round++) {
         for (uint32_t i = 0; i < 200; i++) {
             runs[i] = gf_pages_take_run(pages, length);
             cr_assert_not_null(runs[i]);
-            cr_assert_eq((uintptr_t)runs[i] % GF_PAGE_SIZE, 0);
+            cr_assert_eq((uintptr_t)runs[i] % gf_system_page_size(), 0);
             memset(runs[i], (int)i, size);
         }
         gf_pages_check(pages);
@@ -332,7 +354,7 @@ Test(pages, runs_come_and_go)
 }
 
 #define FULL_CHUNKS 300u /* more than one call of gf_pages_trim looks at */
-#define CHUNK_RUNS 28u   /* runs in a chunk */
+#define CHUNK_RUNS 28u   /* runs in a chunk, at most */
 #define CHUNK_GIVEN 4u   /* of those, given back */
 
 /* Whoever needs room trims until nothing is left to trim, and evicts keys then: free memory must be
@@ -357,7 +379,8 @@ Test(pages, trimming_comes_to_an_end_behind_many_bare_chunks)
     cr_assert_lt(calls, FULL_CHUNKS * CHUNK_GIVEN);
     gf_pages_check(pages);
     cr_assert_lt(gf_pages_held_size(pages) - gf_pages_used_size(pages),
-                 gf_pages_used_size(pages) / 32);
+                 gf_pages_used_size(pages) / 32 +
+                     FULL_CHUNKS * (gf_system_page_size() - GF_PAGE_SIZE));
     for (uint32_t i = 0; i < FULL_CHUNKS * CHUNK_RUNS; i++)
         if (i % CHUNK_RUNS >= CHUNK_GIVEN)
             gf_pages_give_run(pages, runs[i], GF_RUN_PAGES);

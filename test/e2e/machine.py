@@ -4,6 +4,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import resource
 import subprocess
 import sys
@@ -18,6 +19,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from e2e.cluster_nodes import Cluster                        # noqa: E402
 from support import resp                                     # noqa: E402
 from support.fixture import eventually, run, start_server    # noqa: E402
+from support.server import ROOT                              # noqa: E402
 
 # Adds as many seconds to the real-time clock as the file $CLOCK_FILE is long.
 SHIFTED_CLOCK = """
@@ -35,16 +37,6 @@ int clock_gettime(clockid_t clock, struct timespec *time)
     if (clock == CLOCK_REALTIME && stat(getenv("CLOCK_FILE"), &file) == 0)
         time->tv_sec += file.st_size;
     return result;
-}
-"""
-# Says that a page has $PAGE_SIZE bytes.
-LARGE_PAGES = """
-#include <stdlib.h>
-#include <unistd.h>
-
-long sysconf(int name)
-{
-    return name == _SC_PAGESIZE ? atol(getenv("PAGE_SIZE")) : __sysconf(name);
 }
 """
 # Has no pwritev2, as under qemu-user. fdatasync fails while the file $FAULT_FILE is not empty.
@@ -211,16 +203,51 @@ class Pinning(unittest.TestCase):
 
 
 class PageSize(unittest.TestCase):
-    def test_large_pages_are_refused(self):
-        """Releasing 4 KiB would clear the keys in the rest of such a page."""
-        library = compile_library(self, LARGE_PAGES)
-        for kib in (16, 64):
-            with mock.patch.dict(os.environ, LD_PRELOAD=library, PAGE_SIZE=str(kib << 10)):
-                server = start_server(ready=False)
-            self.addCleanup(server.discard)
-            self.assertEqual(server.wait_exit(), 1)
-            self.assertIn(f"pages of {kib} KiB", server.stderr())
-            self.assertEqual(os.listdir(server.directory), ["stderr"])
+    LIMIT = 64 << 20
+    CACHE = (*VOLATILE, "--maxmemory", str(LIMIT), "--maxmemory-policy", "allkeys-random")
+
+    def start(self, kib, *options, **named):
+        source = "#define _GNU_SOURCE\n" + Path(ROOT, "test/module/large_pages.c").read_text()
+        with mock.patch.dict(os.environ, LD_PRELOAD=compile_library(self, source), GF_PAGE_KIB=str(kib)):
+            server = start_server(*options, **named)
+        self.addCleanup(server.discard)
+        return server
+
+    def check_cache(self, server):
+        """Larger values push out smaller ones. It stays full, whole, and within its limit."""
+        def value(size, number):
+            return b"%10d" % number * (size // 10)
+
+        counts = {400: 150000, 3000: 10000, 120000: 200}
+        with server.client() as client:
+            for size, count in counts.items():
+                step = 120000 // size
+                for first in range(0, count, step):
+                    words = [word for at in range(first, first + step) for word in (f"{size}:{at}", value(size, at))]
+                    self.assertEqual(client.call("MSET", *words), resp.OK)
+                self.assertTrue(eventually(lambda: server.rss_bytes() < self.LIMIT * 1.1, 20), server.rss_bytes())
+                used = int(re.search(rb"used_memory:(\d+)", client.call("INFO", "memory").value)[1])
+                self.assertGreater(used, self.LIMIT * 0.65)
+            for size, count in counts.items():
+                numbers = range(0, count, max(count // 3000, 4))
+                values = resp.plain(client.call("MGET", *(f"{size}:{at}" for at in numbers)))
+                kept = {at: it for at, it in zip(numbers, values) if it is not None}
+                self.assertTrue(kept)
+                self.assertEqual([at for at in kept if kept[at] != value(size, at)], [])
+
+    def test_a_cache_with_the_kernels_pages(self):
+        with start_server(*self.CACHE, cores=2) as server:
+            self.check_cache(server)
+
+    def test_a_cache_with_larger_pages(self):
+        for kib in 16, 64:
+            self.check_cache(self.start(kib, *self.CACHE, cores=2))
+
+    def test_pages_over_64_kib_are_refused(self):
+        server = self.start(256, ready=False)
+        self.assertEqual(server.wait_exit(), 1)
+        self.assertIn("pages of 256 KiB", server.stderr())
+        self.assertEqual(os.listdir(server.directory), ["stderr"])
 
 
 class SystemCalls(unittest.TestCase):

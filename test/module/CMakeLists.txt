@@ -15,3 +15,6 @@ target_include_directories(fault PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)
 
 add_library(slow_disk MODULE slow_disk.c)
 set_target_properties(slow_disk PROPERTIES PREFIX "")
+
+add_library(large_pages MODULE large_pages.c)
+set_target_properties(large_pages PROPERTIES PREFIX "")
