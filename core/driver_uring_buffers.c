@@ -65,6 +65,7 @@ int gf_uring_buffers_init(struct gf_uring_buffers *buffers, struct io_uring *uri
                           uint32_t count)
 {
     struct io_uring_buf_reg registration = {.ring_entries = count, .bgid = GF_URING_BUFFERS_GROUP};
+    int error;
 
     GF_ASSERT((count & (count - 1)) == 0);
     *buffers = (struct gf_uring_buffers){.size = size, .count = count, .allowed = count};
@@ -73,8 +74,9 @@ int gf_uring_buffers_init(struct gf_uring_buffers *buffers, struct io_uring *uri
     buffers->data = gf_alloc_zero(GF_MEMORY_BUFFERS, count * sizeof(*buffers->data));
     io_uring_buf_ring_init(buffers->ring);
     registration.ring_addr = (uintptr_t)buffers->ring;
-    if (io_uring_register_buf_ring(uring, &registration, 0) < 0)
-        return GF_EUNSUPPORTED;
+    error = io_uring_register_buf_ring(uring, &registration, 0);
+    if (error < 0)
+        return error == -ENOMEM ? GF_ENOMEM : GF_EUNSUPPORTED;
     gf_uring_buffers_grow(buffers);
     gf_uring_buffers_publish(buffers);
     return GF_OK;

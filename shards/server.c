@@ -441,6 +441,14 @@ static const struct {
 #undef DRIVER
 };
 
+/* Since Linux 6.14, rings count as locked memory, of all the user's processes together. */
+static const char *driver_error_text(size_t driver, int error)
+{
+    if (driver == GF_IO_URING && error == GF_ENOMEM)
+        return "too little locked memory: raise ulimit -l, or LimitMEMLOCK in a systemd unit";
+    return gf_error_text(error);
+}
+
 /* The driver that the options ask for, or the best one that works here. */
 static int server_make_driver(struct gf_server *server, struct gf_driver **ret_driver)
 {
@@ -463,7 +471,7 @@ static int server_make_driver(struct gf_server *server, struct gf_driver **ret_d
         if (error == GF_OK || i + 1 == GF_COUNT(drivers))
             return error;
         gf_log_line(GF_LOG_NOTICE, "%s is not to be had here (%s); using %s", drivers[i].name,
-                    gf_error_text(error), drivers[i + 1].name);
+                    driver_error_text(i, error), drivers[i + 1].name);
     }
 }
 
@@ -479,9 +487,9 @@ static int core_start(struct gf_core *core, void *context)
     error = server->make_driver(server, &core->driver);
     if (error != GF_OK) {
         gf_log_line(GF_LOG_WARNING, "core %u: no I/O driver: %s", core->id,
-                    server->settings.io_driver == GF_IO_URING
+                    server->settings.io_driver == GF_IO_URING && error == GF_EUNSUPPORTED
                         ? "io_uring is refused by this system; try --io-driver epoll"
-                        : gf_error_text(error));
+                        : driver_error_text(server->settings.io_driver, error));
         return error;
     }
     if (core->id == 0)

@@ -18,8 +18,8 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from e2e.cluster_nodes import Cluster                        # noqa: E402
 from support import resp                                     # noqa: E402
-from support.fixture import eventually, run, start_server    # noqa: E402
-from support.server import ROOT                              # noqa: E402
+from support.fixture import binary, eventually, run, start_server   # noqa: E402
+from support.server import ROOT, Server                      # noqa: E402
 
 # Adds as many seconds to the real-time clock as the file $CLOCK_FILE is long.
 SHIFTED_CLOCK = """
@@ -248,6 +248,38 @@ class PageSize(unittest.TestCase):
         self.assertEqual(server.wait_exit(), 1)
         self.assertIn("pages of 256 KiB", server.stderr())
         self.assertEqual(os.listdir(server.directory), ["stderr"])
+
+
+@unittest.skipIf([int(it) for it in re.findall(r"\d+", os.uname().release)[:2]] < [6, 14], "rings count since Linux 6.14")
+class LockedMemory(unittest.TestCase):
+    def start(self, size, *options, **named):
+        """Root has no such limit, unless it gives up a capability."""
+        wrapper = Path(self.enterContext(tempfile.TemporaryDirectory()), "gofish")
+        drop = "setpriv --bounding-set -ipc_lock" * (os.geteuid() == 0)
+        wrapper.write_text(f'#!/bin/sh\nexec {drop} prlimit --memlock={size} "{binary()}" "$@"\n')
+        wrapper.chmod(0o700)
+        server = Server(str(wrapper), *options, cores=2, **named)
+        self.addCleanup(server.discard)
+        return server
+
+    def setUp(self):
+        with start_server() as server, server.client() as client:
+            if b"multiplexing_api:io_uring" not in client.call("INFO", "server").value:
+                self.skipTest("no io_uring")
+
+    def test_cores_whose_ring_does_not_fit_use_epoll(self):
+        keys = [f"key{index}" for index in range(20)]
+        for size in 0, 256 << 10:   # enough for no ring, and for one
+            server = self.start(size)
+            self.assertRegex(server.stderr(), "raise ulimit -l, or LimitMEMLOCK.*using epoll")
+            with server.client() as client:
+                self.assertEqual(client.pipeline([("INCR", key) for key in keys]), [resp.number(1)] * len(keys))
+            server.stop()
+
+    def test_a_server_that_must_have_io_uring_says_what_it_lacks(self):
+        server = self.start(0, "--io-driver", "io_uring", ready=False)
+        self.assertEqual(server.wait_exit(), 1)
+        self.assertIn("raise ulimit -l", server.stderr())
 
 
 class SystemCalls(unittest.TestCase):
