@@ -145,15 +145,37 @@ set(GF_MODULE_HEADERS
   modules/keyspace/observer.h modules/keyspace/type.h
   core/list.h modules/calls.h
 )
+# For C++, each installed header is put between these. g++ knows compound literals and flexible arrays,
+# but warns of them, and of fields that are left zero.
+set(cxx_begin [[
+#ifdef __cplusplus
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
+#pragma GCC diagnostic ignored "-Wpedantic"
+extern "C" {
+#endif
+]])
+set(cxx_end [[
+
+#ifdef __cplusplus
+}
+#pragma GCC diagnostic pop
+#endif
+]])
 # Installed paths name no room, so that a header can move without breaking anybody's module.
 foreach(header IN LISTS GF_MODULE_HEADERS)
   string(REGEX REPLACE "/.*/" "/" installed ${header})
   file(READ ${header} text)
   string(REGEX REPLACE "modules/[a-z]+/" "modules/" text "${text}")
+  if(header MATCHES "\\.h$")
+    string(REPLACE "#pragma once\n" "#pragma once\n${cxx_begin}" text "${text}${cxx_end}")
+  endif()
   file(CONFIGURE OUTPUT include/gofish/${installed} CONTENT "@text@" @ONLY)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header})
 endforeach()
 install(DIRECTORY ${CMAKE_BINARY_DIR}/include/gofish DESTINATION include COMPONENT headers)
+install(FILES test/module/tally.c test/module/recent.c test/module/alias.c test/module/greet.cc
+        DESTINATION share/doc/gofish/examples COMPONENT headers)
 install(TARGETS gofish RUNTIME DESTINATION bin COMPONENT program)
 foreach(tool backup cluster compare inspect rdb_import rdb_export)
   install(PROGRAMS $<TARGET_FILE:${tool}> DESTINATION bin RENAME gofish-$<TARGET_FILE_NAME:${tool}>

@@ -10,9 +10,11 @@
  */
 #pragma once
 
-#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
+#ifndef __cplusplus
+#include <stdatomic.h>
+#endif
 
 /*          name      what it holds */
 #define GF_MEMORY_KINDS(X)                                                                         \
@@ -30,6 +32,8 @@ enum gf_memory_kind {
 };
 
 /* One core's account. Written by that core only (relaxed), read by any. */
+struct gf_memory_account;
+#ifndef __cplusplus /* which has no _Atomic; a module need not look inside */
 struct gf_memory_account {
     _Alignas(64) _Atomic int64_t bytes[GF_MEMORY_KINDS_COUNT];
     _Atomic int64_t spare;   /* bytes of free blocks in pages of this core, booked nowhere; a recent
@@ -37,6 +41,7 @@ struct gf_memory_account {
     _Atomic int64_t outsize; /* of `bytes`: in single blocks that hold no data ... */
     size_t outsize_min;      /* ... and had at least this size when they were taken; 0: none has */
 };
+#endif
 
 /* gf_memory_account_use - book this thread's allocations to `account` from now on; NULL books them
  * to a throw-away account. Returns the account used before. */

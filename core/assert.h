@@ -17,4 +17,4 @@
 #define GF_UNLIKELY(cond) __builtin_expect(!!(cond), 0)
 
 /* gf_panic - a broken promise: prints place, condition and backtrace to stderr, then aborts. */
-_Noreturn void gf_panic(const char *file, int line, const char *what);
+__attribute__((noreturn)) void gf_panic(const char *file, int line, const char *what);

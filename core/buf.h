@@ -55,7 +55,7 @@ struct gf_chunk {
     uint32_t capacity; /* bytes in data; 0 if `data` is a struct gf_chunk_share */
     bool borrowed;     /* not the chain's to free: see gf_chain_init_inside */
     bool cut;          /* of a first chunk: see gf_chain_cut */
-    _Alignas(8) char data[];
+    char data[] __attribute__((aligned(8)));
 };
 
 /* Where the bytes are of a chunk that has none of its own. Such a chunk is never a chain's last. */

@@ -145,17 +145,17 @@ void gf_exec_emit(struct gf_exec *x, uint32_t classes, const char *name, uint32_
  * change, after it. Whoever waits for the key, watches it, or keeps a copy of it learns of it here.
  * That a key is new is found out here; no command needs to say so.
  *
- * class      enum gf_event_class of the event, as Redis has it
+ * classes    enum gf_event_class of the event, as Redis has it
  * name       of the event ("lpush", "del"); NULL = none
  */
 static inline void gf_exec_changed(struct gf_exec *x, uint32_t db, struct gf_bytes key,
-                                   uint32_t class, const char *name)
+                                   uint32_t classes, const char *name)
 {
     const uint32_t implied = GF_EVENT_CHANGED | GF_EVENT_NEW | GF_EVENT_EXPIRED | GF_EVENT_STAMP;
 
     x->changed = true;
-    if (__builtin_expect((x->events->wanted & (class | implied)) != 0, 0))
-        gf_exec_emit(x, class | GF_EVENT_CHANGED, name, db, key);
+    if (__builtin_expect((x->events->wanted & (classes | implied)) != 0, 0))
+        gf_exec_emit(x, classes | GF_EVENT_CHANGED, name, db, key);
 }
 
 /* GF_EXEC_DID - what the change is that this command tells next (gf_exec_changed), in the words of
@@ -178,10 +178,10 @@ static inline void gf_exec_changed(struct gf_exec *x, uint32_t db, struct gf_byt
 /* gf_exec_event - something happened that did not change the key: "keymiss", or a second event of
  * one change. */
 static inline void gf_exec_event(struct gf_exec *x, uint32_t db, struct gf_bytes key,
-                                 uint32_t class, const char *name)
+                                 uint32_t classes, const char *name)
 {
-    if (__builtin_expect((x->events->wanted & class) != 0, 0))
-        gf_exec_emit(x, class, name, db, key);
+    if (__builtin_expect((x->events->wanted & classes) != 0, 0))
+        gf_exec_emit(x, classes, name, db, key);
 }
 
 /* gf_exec_wait - a GF_BLOCKING command found nothing: may it wait for its keys?

@@ -41,7 +41,7 @@ struct gf_keyspace_context {
     /* Called before an object goes by itself; GF_EVENT_EXPIRED or GF_EVENT_EVICTED. Must not touch
      * keyspaces. NULL: nobody listens. */
     void (*gone)(const struct gf_keyspace_context *context, const struct gf_keyspace *keyspace,
-                 const struct gf_object *object, uint32_t class);
+                 const struct gf_object *object, uint32_t event);
     /* Called after parts of a value went by themselves, how many; `ended`: with them the value, the
      * object goes next. Must not touch keyspaces. NULL: nobody listens. */
     void (*purged)(const struct gf_keyspace_context *context, const struct gf_keyspace *keyspace,

@@ -86,8 +86,6 @@ struct gf_object {
     uint32_t flags : 4;   /* enum gf_object_flag */
 };
 
-_Static_assert(sizeof(struct gf_object) == 8, "the header is 8 bytes");
-
 /* Where the bytes of a long value are. */
 struct gf_object_block {
     char *data; /* gf_alloc(GF_MEMORY_DATA); its capacity is gf_alloc_size */

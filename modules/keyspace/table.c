@@ -13,6 +13,9 @@
 #include "modules/keyspace/table_directory.h"
 #include "modules/keyspace/table_parts.h"
 
+_Static_assert(sizeof(struct gf_bucket) == 64, "a bucket is a cache line");
+_Static_assert(sizeof(struct gf_object) == 8, "the header of an object is 8 bytes");
+
 #define WRITES_PER_STEP 4u
 #define BUCKETS_PER_STEP 16u /* some 4 us */
 #define PREFETCH_OBJECTS 2u  /* buckets ahead whose objects are fetched while one is moved */

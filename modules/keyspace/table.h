@@ -42,12 +42,10 @@
 struct gf_pages;
 
 struct gf_bucket {
-    _Alignas(64) uint8_t tags[GF_BUCKET_SLOTS];
+    uint8_t tags[GF_BUCKET_SLOTS] __attribute__((aligned(64)));
     uint8_t meta;
     uint8_t pointers[GF_BUCKET_SLOTS * 6];
 };
-
-_Static_assert(sizeof(struct gf_bucket) == 64, "a bucket is a cache line");
 
 /* One table. With fewer than GF_SEGMENT_BUCKETS buckets, its only segment is from gf_alloc. */
 struct gf_table_half {

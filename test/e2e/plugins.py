@@ -2,6 +2,7 @@
 """Modules from outside the tree: test/module/tally.c is built against the installed headers alone and
 loaded into a server, at its start and while it runs."""
 
+import glob
 import os
 import random
 import shutil
@@ -51,7 +52,7 @@ def setUpModule():
     folder = os.path.dirname(os.path.abspath(binary()))
     subprocess.run(["cmake", "--install", folder, "--component",
                     "headers", "--prefix", FOLDER], check=True, stdout=subprocess.DEVNULL)
-    shutil.copy(SOURCE, FOLDER)
+    shutil.copytree(os.path.join(FOLDER, "share/doc/gofish/examples"), FOLDER, dirs_exist_ok=True)
     build(TALLY)
 
 
@@ -59,11 +60,30 @@ def tearDownModule():
     shutil.rmtree(FOLDER)
 
 
+class Cxx(unittest.TestCase):
+    def compile(self, *words):
+        subprocess.run(["c++", "-Wall", "-Werror", "-I", "include/gofish", *words], check=True, cwd=FOLDER)
+
+    def test_each_header_compiles_alone(self):
+        headers = glob.glob("*/*.h", root_dir=os.path.join(FOLDER, "include/gofish"))
+        self.assertIn("modules/module.h", headers)
+        for standard in "c++17", "c++23":
+            for header in headers:
+                self.compile(f"-std={standard}", "-Wextra", "-Wpedantic", "-fsyntax-only",
+                             "-include", header, "-x", "c++", "/dev/null")
+
+    def test_a_module_loads(self):
+        self.compile("-fPIC", "-shared", "-o", "greet.so", "greet.cc")
+        with Server(binary(), "--load-module", os.path.join(FOLDER, "greet.so")) as server, server.client() as client:
+            self.assertEqual(client.call("GREET", "pike"), bulk("hello, pike"))
+            self.assertIn(b"arguments", plain(client.call("COMMAND", "DOCS", "GREET"))[1])
+
+
 class Observer(unittest.TestCase):
     def test_it_hears_of_commands_expiry_and_replay(self):
         module, key = os.path.join(FOLDER, "recent.so"), "seen:1"
         options = ("--durability", "sync", "--load-module", module)
-        build(module, shutil.copy(os.path.join(os.path.dirname(SOURCE), "recent.c"), FOLDER))
+        build(module, "recent.c")
         with Server(binary(), *options, cores=2) as server:
             with server.client() as client:
                 for name, *rest in (("SET", 1), ("SET", 2), ("INCR",), ("DEL",), ("SADD", 1), ("SADD", 2), ("PEXPIRE", 20)):
@@ -85,7 +105,7 @@ class Calls(unittest.TestCase):
     def test_a_command_reaches_keys_that_it_does_not_name(self):
         module, names = os.path.join(FOLDER, "alias.so"), [f"counter{index}" for index in range(8)]
         options = ("--durability", "async", "--load-module", module)
-        build(module, shutil.copy(os.path.join(os.path.dirname(SOURCE), "alias.c"), FOLDER))
+        build(module, "alias.c")
         with Server(binary(), *options, cores=2) as server:
             with server.client() as client:
                 for name in names:

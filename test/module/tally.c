@@ -1,7 +1,9 @@
 /* An example of a data type from outside the tree: tallies, counters with names under one key.
  *
- * It is built against the installed headers alone, as a shared object, by test/e2e/plugins.py; the
- * walk-through in modules/README.md goes through it from top to bottom.
+ * The walk-through in modules/README.md goes through it from top to bottom. It needs only the
+ * installed headers, and xxhash.h:
+ *
+ *   cc -O2 -fPIC -shared -I PREFIX/include/gofish -o tally.so tally.c
  *
  *   TALLY.ADD key name amount    the counter's new value; key and counter are made as needed
  *   TALLY.ADDFROM key from name  the same; the amount is that counter of the key `from`
