@@ -9,7 +9,7 @@ target_sources(gf_core PRIVATE
   driver_posix_file.c driver_posix_names.c driver_sweep.c driver_uring.c driver_uring_buffers.c
   driver_uring_file.c driver_uring_input.c beacon.c crash.c here.c mesh.c ring.c thread.c timer.c visit.c
   text.c tls.c tls_context.c tls_session.c tls_stream.c
-  inputs.c multicast.c ration.c tls_psk.c tls_socket.c
+  inputs.c multicast.c program.c ration.c tls_psk.c tls_socket.c
 )
 # These use thread-local variables, and their callers may change threads (visit.h).
 set_source_files_properties(alloc.c here.c log.c reserve.c PROPERTIES COMPILE_OPTIONS -fno-lto)

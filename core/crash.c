@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "core/assert.h"
+#include "core/program.h"
 
 static const int fatal_signals[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT};
 
@@ -67,10 +68,10 @@ void gf_crash_leave_stack(const void *stack)
 
 void gf_crash_restart(void)
 {
-    char path[PATH_MAX] = "";
+    char path[PATH_MAX];
     cpu_set_t cpus;
 
-    if (readlink("/proc/self/exe", path, sizeof(path) - 1) <= 0)
+    if (gf_program_path(path, sizeof(path))[0] == '\0')
         return;
     /* Only if it was pinned: a filter of system calls may forbid the call. */
     if (sched_getaffinity(0, sizeof(cpus), &cpus) == 0 && !CPU_EQUAL(&cpus, &watch.cpus))

@@ -32,6 +32,8 @@ void backup_http_init(struct backup_http *http, const char *cacert)
     *http = (struct backup_http){.curl = curl_easy_init()};
     if (!http->curl)
         client_fail(CLIENT_FAILED, "libcurl does not start");
+    if (!cacert) /* OpenSSL's way to name the system's file; libcurl knows only Debian's */
+        cacert = backup_http_setting(NULL, "SSL_CERT_FILE");
     if (cacert)
         curl_easy_setopt(http->curl, CURLOPT_CAINFO, cacert);
     curl_easy_setopt(http->curl, CURLOPT_PROTOCOLS_STR, "http,https");

@@ -11,6 +11,7 @@
 
 #include "core/driver_ask.h"
 #include "core/log.h"
+#include "core/program.h"
 #include "core/text.h"
 #include "core/thread.h"
 #include "shards/storage/log/partial.h"
@@ -105,10 +106,11 @@ static void environment_sift(void)
 static _Noreturn void server_exec(const struct backup_scratch *scratch, uint16_t cores_count)
 {
     const char *modules = scratch->request->modules;
-    char own[PATH_MAX] = "", path[PATH_MAX], cores[PATH_MAX];
-    const char *slash =
-        readlink("/proc/self/exe", own, sizeof(own) - 1) > 0 ? strrchr(own, '/') : own;
+    char own[PATH_MAX], path[PATH_MAX], cores[PATH_MAX];
+    const char *slash = strrchr(gf_program_path(own, sizeof(own)), '/');
 
+    if (!slash)
+        slash = own;
     backup_file_path(path, "%.*s/gofish", (int)(slash - own), own);
     if (access(path, X_OK) != 0)
         backup_file_path(path, "%.*s/../gofish", (int)(slash - own), own);
