@@ -45,6 +45,11 @@ if(GF_VERIFY)
   add_compile_definitions(GF_VERIFY_ENABLED)
 endif()
 
+# A program for arm64 must load with pages of 4, 16 and 64 KiB.
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64|arm64")
+  add_link_options(-Wl,-z,max-page-size=65536)
+endif()
+
 # The tests are over a hundred programs, and mold links them in a fraction of the time.
 find_program(GF_MOLD mold)
 if(GF_MOLD AND CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CMAKE_C_FLAGS_DEBUG MATCHES "thread|fuzzer")

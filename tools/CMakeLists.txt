@@ -69,6 +69,8 @@ if(NOT GF_VERIFY) # these need no build, and so run in one
                       ${CMAKE_SOURCE_DIR}/tools/lint)
   gf_add_test(packages BUILDS full LIMIT 7200
               COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/tools/package_test.py)
+  gf_add_test(portable BUILDS full LIMIT 7200
+              COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/tools/portable_test.py)
 endif()
 if(NOT GF_SYSTEM_ALLOC)
   get_property(programs GLOBAL PROPERTY GF_UNIT_PROGRAMS)
