@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """The JSONPath Compliance Test Suite (RFC 9535) through JSON.GET, and paths that explode.
 
-The suite is jsonpath/cts.json in the folder of test data. docs/jsonpath.md explains ACCEPTED.
+The suite is jsonpath/cts.json in the folder of test data.
+modules/jsonpath/README.md explains ACCEPTED.
 """
 
 import json
