@@ -157,7 +157,7 @@ class Text(unittest.TestCase):
         self.assertEqual(metrics_of("used_memory:1 2\nmaxmemory:\n:\n\ndb0:keys,=,\nterm"), "")
 
     def test_the_manual_has_every_name_of_our_own(self):
-        self.assertEqual(set(re.findall(r"`(gofish_\w+)", Path(ROOT, "docs/monitoring.md").read_text())),
+        self.assertEqual(set(re.findall(r"`(gofish_\w+)", (FILES / "README.md").read_text())),
                          {name for name in TABLE if name.startswith("gofish_")})
 
     def test_the_alerts_fire_when_they_should(self):

@@ -1,5 +1,5 @@
 /* CLUSTER FIGURES: one line about the load of each node, for the console's charts.
- * cluster_command.c has the row, and docs/info.md explains the line.
+ * cluster_command.c has the row, and console/README.md explains the line.
  *
  * The other nodes are asked for INFO figures. A release without that section answers an empty
  * text and counts no error, so the command needs no version of the cluster. In a spread cluster,

@@ -1,4 +1,4 @@
-/* CLUSTER PARTITIONS, MOVE and DRAIN. cluster_command.c has the rows, and docs/info.md the lines.
+/* CLUSTER PARTITIONS, MOVE and DRAIN. cluster_command.c has the rows, and README.md the lines.
  *
  * The node that the client has asked writes a line for each partition from its map. Each node adds
  * the figures of those that it owns, and routing/session_calls.c joins all that.

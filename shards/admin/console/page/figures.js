@@ -1,4 +1,4 @@
-// From the lines of CLUSTER FIGURES (docs/info.md) to a reading: the `nodes` by name, and the `whole`.
+// From the lines of CLUSTER FIGURES (../README.md) to a reading: the `nodes` by name, and the `whole`.
 // A figure that is not known is NaN.
 const COUNTERS = ['requests', 'commands', 'errors', 'hits', 'misses', 'input_bytes', 'output_bytes'];
 
