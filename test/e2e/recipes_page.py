@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the code of docs/recipes.md, on one node and through the kill of a cluster's leader."""
+"""Runs the code of docs/coordination.md, on one node and through the kill of a cluster's leader."""
 
 import re
 import threading
@@ -14,7 +14,7 @@ from cluster_nodes import Cluster
 from support.fixture import eventually, run, start_server
 from support.server import PATIENCE
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "recipes.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs" / "coordination.md"
 CONNECT, FIND_LEADER, *RECIPES = re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.S)
 
 
