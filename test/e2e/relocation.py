@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The directories of a cluster are moved or copied, as in docs/moving.md."""
+"""The directories of a cluster are moved or copied, as in docs/cluster.md#moving-or-copying-a-cluster."""
 
 import contextlib
 import os

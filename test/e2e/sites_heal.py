@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A site dies or is cut off, the other goes on, and the link heals: docs/sites-recovery.md."""
+"""A site dies or is cut off, the other goes on, and the link heals: docs/sites.md#when-a-site-dies."""
 
 import re
 import shutil

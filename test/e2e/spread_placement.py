@@ -79,7 +79,7 @@ class Placement(Case):
 
         self.assertNotIn("too few", tool(node)[1])
         cluster.add()
-        self.wait_status(0, "8 partitions are too few .* 5 cores.* --partitions 32: docs/backup.md#into-a-running", node)
+        self.wait_status(0, "8 partitions are too few .* 5 cores.* --partitions 32: docs/backup.md#into-a-running-cluster", node)
         self.wait(lambda: "8 partitions are too few" in cluster.map_leader().log())
         self.check_tool(0, "is empty", node, "drain", target.name)
         self.check_error(node.call("CLUSTER", "MOVE", 0, target.name), "down, drained, stopping or not ready")

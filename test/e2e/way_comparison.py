@@ -24,7 +24,7 @@ def _is_over_nodes(layout, run):
 
 
 def _counts_parts(layout, run, numbered, counter):
-    """docs/spread.md, "what differs from one node": in INFO, a command over nodes appears as its parts."""
+    """shards/cluster/routing/README.md, "Other limits": in INFO, a command over nodes appears as its parts."""
     return _is_over_nodes(layout, run) and (
         counter.startswith("cmdstat_") or (counter == "keyspace_hits" and all(_ends_early(it) for _, it in numbered)))
 

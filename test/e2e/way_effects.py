@@ -106,7 +106,7 @@ def _leftovers(layout, calls):
 def effects(layout, run, numbered, entries_count=0):
     """For each example a dictionary of what it did, and the growth of the counters by all of them."""
     session = run.session
-    # docs/spread.md, "Clients": the port of a core answers MOVED for keys of another node.
+    # The port of a core answers MOVED for keys of another node.
     homes = layout.homes_of(layout.entry) if session.is_on_core else layout.homes
     with layout.connect(homes[-1].port if session.is_on_core else None) as client, layout.connect() as subscriber:
         assert not any(it.is_error() for it in client.pipeline([*session.greeting, ("EXISTS", homes[0].tag)]))

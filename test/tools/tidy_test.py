@@ -63,6 +63,13 @@ def function(body):
     return thing("\nuint32_t other(void);\nuint32_t other(void)\n{\n" + body + "}\n")
 
 
+def words(count):
+    return " ".join(["word"] * count) + "\n"
+
+
+PAGE = "docs/" "a.md"   # in two pieces, because this tree has no such page
+FULL_MANUAL = {f"docs/{number}.md": words(2000) for number in range(18)}
+
 # Two rooms: log/ is above partitions/, and calls it. Only the picture is missing, which --fix draws.
 HOUSE = {
     "shards/CMakeLists.txt": "gf_library(shards storage/log/high.c base/partitions/low.c)\n",
@@ -200,6 +207,15 @@ BAD = {
         thing("static _Thread_local int here;\n"),
     ],
     "page": [{"README.md": "Read `core/thing.h`, then `core/gone.h`.\n"}],
+    "link": [
+        {"README.md": "[Gone](core/gone.h)\n"}, {"README.md": "# Here\n[There](#there)\n"},
+        {"README.md": "[A](guide.md#a)\n", "guide.md": "```\n# a\n```\n"},
+        thing(f"/* See {PAGE}. */\n"), {**thing(f"/* See {PAGE}#b. */\n"), PAGE: "# A\n"},
+    ],
+    "words": [
+        {PAGE: words(2001)}, {PAGE: f"| a | {words(31)}"}, {"CHANGES.md": "## 1.0\n" + words(600)},
+        {**FULL_MANUAL, PAGE: words(1)},
+    ],
     "allow": [
         thing("/* tidy: allow mutable */\n"), thing("/* tidy: allow mutable - not needed */\n"),
         thing("/* tidy: allow everything - why not */\n"),
@@ -221,6 +237,11 @@ FINE = [
     thing("/* tidy: allow mutable - written before any thread starts */\nstatic int last;\n"),
     thing("/* clang-format off */\nint a(void);" + " " * 80 + "/* a row */\n/* clang-format on */\n"),
     {"README.md": "`core/thing.c`, `core/`, `core/<name>.c`, `test_<core>`, core/gone.h\n"},
+    {"README.md": f"[A]({PAGE}#the-set-command) [B](core/) `[c](d)` [E](https://example.org/e)\n",
+     PAGE: "## The `SET` command?\n[Up](../README.md)\n"},
+    {PAGE: f"```\n{words(9)}```\n<!-- a -->\n* - [one](a.md)\n{words(1999)}", "docs/options.md": words(2001)},
+    {PAGE: f"| a | {words(30)}", "CHANGES.md": f"## 2.0\n{words(599)}## 1.0\n{words(599)}"},
+    FULL_MANUAL,
     {"core/thing.def": "/* Rows. */\n#define ROWS(X) X(" + "1, " * 40 + "1)\n"},
     {"test/CMakeLists.txt": "gf_test(core)\n", "test/core/thing_test.c": "/* T. */\n"},
     {"test/CMakeLists.txt": "gf_test(core/in)\n", "test/core/in/thing_test.c": "/* T. */\n"},

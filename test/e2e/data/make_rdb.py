@@ -29,7 +29,7 @@ def check(client, expected, what):
 
 def sample_of(client, path):
     """Without the keys that would make the archive large. With one that does not go back to every
-    server: they disagree on how an element of 16,378 bytes ends (docs/rdb.md)."""
+    server: they disagree on how an element of 16,378 bytes ends (docs/migration.md)."""
     client.call("SELECT", 0)
     client.call("DEL", "list:large", "set:long", "hash:long", "zset:long",
                 *resp.plain(client.call("KEYS", "noise:????*")))
