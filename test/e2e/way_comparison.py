@@ -35,7 +35,7 @@ def _uses_slack(layout, run, example):
         return 0
     if example.name == "json.mset" and not example.is_good:   # it goes by the names of its keys, up to the wrong one
         return 1
-    # docs/memory.md, "Tools and eviction": a look over nodes inside a transaction may count, and so does each copy.
+    # shards/storage/memory/README.md: a look over nodes inside a transaction may count, and so does each copy.
     if _is_over_nodes(layout, run):
         return len(example.keys()) > 1 or (example.name == "debug|digest-value" and run.way not in SINGLE)
     return layout.is_spread and example.name in ("sort", "sort_ro")

@@ -1,5 +1,5 @@
 /* Says why the planner does not go on, for an operator. Pure functions of the map as its leader has
- * it, with the rooms judged. The lines are those of CLUSTER STATUS (docs/info.md).
+ * it, with the rooms judged. The lines are those of CLUSTER STATUS (commands/README.md).
  */
 #pragma once
 
