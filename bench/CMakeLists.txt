@@ -52,6 +52,7 @@ gf_server_bench(bench_compare      120 compare --load $<TARGET_FILE:load>)
 gf_server_bench(bench_compare_load 120 compare --load $<TARGET_FILE:load> --client load
                 --beside mset_hot)
 gf_server_bench(bench_everyday     120 compare --load $<TARGET_FILE:load> --everyday)
+gf_server_bench(bench_figures      240 figures --load $<TARGET_FILE:load> --flood $<TARGET_FILE:flood>)
 gf_server_bench(bench_beside       120 beside --load $<TARGET_FILE:load>)
 gf_server_bench(bench_cluster      240 cluster --load $<TARGET_FILE:load>)
 gf_server_bench(bench_spread       240 spread --load $<TARGET_FILE:load>)
@@ -72,6 +73,9 @@ gf_server_bench(bench_series       120 series)
 gf_server_bench(bench_jobs         120 jobs)
 gf_server_bench(bench_hit_ratio_1  300 hit_ratio --cores 1)
 gf_server_bench(bench_hit_ratio_2  300 hit_ratio --cores 2)
+
+gf_add_test(bench_figures_rules BUILDS debug LIMIT 60
+            COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/bench/figures_test.py)
 
 # Not in the release build, where `feed` would be one more link of the whole server.
 gf_add_test(bench_scale BUILDS debug LIMIT 240

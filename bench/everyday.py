@@ -8,6 +8,7 @@ import argparse
 import contextlib
 import functools
 import hashlib
+import itertools
 import os
 import random
 import resource
@@ -17,6 +18,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
 import clients
+import turns
 from servers import APPEND_ONLY, Failure, Json, Server, extract
 from workloads import TESTS, VALUE, VALUE_SIZE, Command, Test, chunks
 
@@ -39,6 +41,7 @@ AIM_LATENCY = 1.1
 Options = argparse.Namespace
 Figures = dict[str, float]
 Medians = dict[str, Figures]  # by server
+Servers = dict[str, Server]   # by name
 
 
 # -- the rows --------------------------------------------------------------------------------------
@@ -163,23 +166,25 @@ def keys_of(row: Row, options: Options) -> int:
 # -- one measurement -------------------------------------------------------------------------------
 
 
-@contextlib.contextmanager
-def running_servers(options: Options) -> Iterator[list[Server]]:
-    """The four servers, each paused."""
+def commands(options: Options, durability: str) -> dict[str, list[str]]:
     place = ["--port", "{port}", "--bind", "127.0.0.1", "--dir", "{dir}"]
-    peer = [*place, "--save", "", *APPEND_ONLY["async"]]
-    commands = {ONE_CORE: [options.gofish, *place, "--cores", "1"],
-                ALL_CORES: [options.gofish, *place],
-                "redis": [options.redis, *peer], "valkey": [options.valkey, *peer]}
+    gofish = [options.gofish, *place, "--durability", durability]
+    peer = [*place, "--save", "", *APPEND_ONLY[durability]]
+    return {ONE_CORE: [*gofish, "--cores", "1"], ALL_CORES: gofish,
+            "redis": [options.redis, *peer], "valkey": [options.valkey, *peer]}
+
+
+@contextlib.contextmanager
+def running_servers(starts: dict[str, list[str]], cpus: list[int]) -> Iterator[Servers]:
+    """A server for each command line, paused."""
     with contextlib.ExitStack() as stack:
-        servers = []
-        for name, command in commands.items():
-            server = Server(name, command, sorted(os.sched_getaffinity(0)))
+        servers = {}
+        for name, command in starts.items():
+            server = servers[name] = Server(name, command, cpus)
             stack.callback(server.stop)
             server.wait()
             server.pour(("SCRIPT", "LOAD", script) for script in (SCRIPT_1, SCRIPT_2))
             server.pause()
-            servers.append(server)
         yield servers
 
 
@@ -204,18 +209,24 @@ def fill(server: Server, row: Row, options: Options) -> None:
     server.pour(filling(row.keys.value, keys_of(row, options)))
 
 
-def send(server: Server, row: Row, options: Options) -> Figures:
+def fill_all(servers: Servers, row: Row, options: Options) -> None:
+    for server in servers.values():
+        with turn_of(server):
+            fill(server, row, options)
+
+
+def send(server: Server, row: Row, options: Options, cpu: int | None) -> Figures:
     """Runs the row's client, and returns what the client has measured."""
     if not row.requests:
         report = clients.load(options.load, server, [
             "--closed", "--connections", row.connections, "--keys", keys_of(row, options),
-            "--warmup", 0, "--duration", max(0.1, options.scale), *row.words])
+            "--warmup", 0, "--duration", max(0.1, options.scale), *row.words], cpu)
         return {"requests": report["answered"], "rate": report["rate_achieved"],
                 "p50_us": report["all_us"]["p50"]}
     count = requests_of(row, options)
     text = clients.redis_benchmark(server, [
         "-c", row.connections, "-r", keys_of(row, options), "-n", count, "-P", row.depth,
-        "-d", VALUE_SIZE, *row.words])
+        "-d", VALUE_SIZE, *row.words], cpu)
     return {"requests": count, "rate": float(extract(r"throughput summary: (\S+)", text))}
 
 
@@ -227,13 +238,13 @@ def quiet_cpu_ns(server: Server, options: Options) -> int:
     return server.cpu_ns() + server.children_cpu_ns()
 
 
-def measure(server: Server, row: Row, options: Options) -> Figures:
+def measure(server: Server, row: Row, options: Options, cpu: int | None) -> Figures:
     if row.deletes:
         fill(server, row, options)
     if row.collection and row.collection.fill:
         server.pour(row.collection.fill(requests_of(row, options)))
     before = quiet_cpu_ns(server, options)
-    figures = send(server, row, options)
+    figures = send(server, row, options, cpu)
     figures["cpu_us"] = (quiet_cpu_ns(server, options) - before) / 1000 / figures["requests"]
     if row.collection:
         server.verify(row.collection, "random", requests_of(row, options))
@@ -243,23 +254,25 @@ def measure(server: Server, row: Row, options: Options) -> Figures:
     return figures
 
 
-def measure_rows(servers: list[Server], rows: list[Row],
+def rounds_of(servers: Servers, row: Row, options: Options, cpu: int | None = None) -> Iterator[turns.Round]:
+    """The client runs on that CPU, or on any."""
+    def turn(name: str) -> Figures:
+        with turn_of(servers[name]):
+            return measure(servers[name], row, options, cpu)
+
+    return turns.rounds_of([*servers], turn)
+
+
+def measure_rows(servers: Servers, rows: list[Row],
                  options: Options) -> Iterator[tuple[Row, dict[str, list[Figures]]]]:
     """Each row with its samples by server, as soon as they are measured."""
     filled = None
     for row in rows:
         if not row.deletes and row.keys != filled:
-            for server in servers:
-                with turn_of(server):
-                    fill(server, row, options)
+            fill_all(servers, row, options)
         filled = None if row.deletes else row.keys
-        samples: dict[str, list[Figures]] = {server.name: [] for server in servers}
-        for turn in range(options.repeat):
-            first = turn % len(servers)
-            for server in servers[first:] + servers[:first]:
-                with turn_of(server):
-                    samples[server.name].append(measure(server, row, options))
-        yield row, samples
+        rounds = list(itertools.islice(rounds_of(servers, row, options), options.repeat))
+        yield row, {name: [each[name] for each in rounds] for name in servers}
 
 
 # -- what is printed -------------------------------------------------------------------------------
@@ -314,15 +327,15 @@ def run(options: Options, result: Json) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))  # for 2,000 connections
     result["servers"], result["everyday"] = {}, {}
     scaling, latency = {}, {}
-    with running_servers(options) as servers:
-        for server in servers:
+    with running_servers(commands(options, "async"), sorted(os.sched_getaffinity(0))) as servers:
+        for server in servers.values():
             with turn_of(server):
                 result["servers"][server.name] = {"version": server.version(),
                                                   "command": server.command}
         print(*(f"{name}={result['servers'][name]['version']}" for name in (ALL_CORES, *PEERS)))
         print_heading("/ the better peer", "CPU, one core", "CPU, all cores", "rate, all cores")
         for row, samples in measure_rows(servers, rows, options):
-            middle = {name: medians(turns) for name, turns in samples.items()}
+            middle = {name: medians(taken) for name, taken in samples.items()}
             result["everyday"][row.name] = {"medians": middle, "samples": samples}
             if row.name in SCALING:
                 scaling[row.name] = middle

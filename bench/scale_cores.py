@@ -2,6 +2,7 @@
 import contextlib
 import functools
 import json
+from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
@@ -71,6 +72,14 @@ def start(stack: contextlib.ExitStack, settings: str, options: Options) -> Serve
     return server
 
 
+@contextlib.contextmanager
+def running_layouts(row: Row, layouts: Iterable[str], options: Options) -> Iterator[dict[str, Nodes]]:
+    """Each row has fresh servers, because gather-load remembers its trials."""
+    with contextlib.ExitStack() as stack:
+        yield {layout: [start(stack, f"{settings} {row.settings}", options) for settings in LAYOUTS[layout]]
+               for layout in layouts}
+
+
 def rate(running: dict[str, Nodes], row: Row, options: Options, layout: str) -> float:
     servers = running[layout]
 
@@ -88,12 +97,9 @@ def rate(running: dict[str, Nodes], row: Row, options: Options, layout: str) -> 
 
 
 def run(rows: list[str], layouts: list[str], options: Options) -> None:
-    """Each row has fresh servers, because gather-load remembers its trials."""
     table = Table("commands a second", layouts, RATIOS)
     for name in rows:
         row = ROWS[name]
-        with contextlib.ExitStack() as stack:
-            running = {layout: [start(stack, f"{settings} {row.settings}", options)
-                                for settings in LAYOUTS[layout]] for layout in layouts}
+        with running_layouts(row, layouts, options) as running:
             rates = medians(layouts, functools.partial(rate, running, row, options), options.repeat)
         table.add(f"{name} {row.connections}x{row.depth}", rates, aims(name, rates))

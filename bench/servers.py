@@ -141,6 +141,16 @@ class Server:
         value = "x" * VALUE_SIZE
         self.pour(("SET", f"key:{key:012}", value) for key in range(count))
 
+    def bytes_per_key(self, count: int, pause_s: float) -> float:
+        """Fills an empty server, and returns the growth of its resident memory for each key."""
+        before = self.rss()
+        self.fill(count)
+        time.sleep(pause_s)  # what is freed late is freed
+        grown = self.rss() - before
+        if (keys := int(self.ask("DBSIZE"))) != count:
+            raise Failure(f"{self.name} holds {keys} keys, {count} were set")
+        return grown / count
+
     def pour(self, lines: Iterable[Command]) -> None:
         """Many commands, pipelined; none of them may fail."""
         lines = iter(lines)
@@ -203,6 +213,12 @@ class Server:
 
     def resume(self) -> None:
         self.process.send_signal(signal.SIGCONT)
+
+    def kill(self) -> None:
+        """As a crash: start() goes on with its folder and its port."""
+        self.process.kill()
+        self.process.wait()
+        until("the port", lambda: is_free(self.port))  # an io_uring ends later than its process
 
     def stop(self) -> None:
         self.process.kill()  # nothing in it is worth keeping
