@@ -71,8 +71,8 @@ def parts(texts: dict[str, str]) -> Iterator[tuple[str, int, str, str, int]]:
                 yield path, number, "a cell", cell, CELL_WORDS_MAX
     changes = prose(texts.get("CHANGES.md", ""))
     for release in re.finditer(r"^## .*?(?=^## |\Z)", changes, re.S | re.M):
-        line = changes.count("\n", 0, release.start()) + 1
-        yield "CHANGES.md", line, "a release", release.group(), RELEASE_WORDS_MAX
+        number = changes.count("\n", 0, release.start()) + 1
+        yield "CHANGES.md", number, "a release", release.group(), RELEASE_WORDS_MAX
 
 
 def excesses(texts: dict[str, str]) -> Iterator[Finding]:
