@@ -7,6 +7,7 @@ target_sources(gf_core PRIVATE
   core.c daemon.c driver_ask.c
   driver_epoll.c driver_posix.c driver_posix_disk.c driver_posix_input.c driver_posix_thread.c
   driver_posix_file.c driver_posix_names.c driver_sweep.c driver_uring.c driver_uring_buffers.c
+  driver_uring_ring.c
   driver_uring_file.c driver_uring_input.c beacon.c crash.c here.c mesh.c ring.c thread.c timer.c visit.c
   text.c tls.c tls_context.c tls_session.c tls_stream.c
   inputs.c multicast.c program.c ration.c tls_psk.c tls_socket.c

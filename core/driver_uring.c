@@ -41,16 +41,9 @@
 #include "core/driver_sweep.h"
 #include "core/driver_uring_buffers.h"
 #include "core/driver_uring_file.h"
+#include "core/driver_uring_ring.h"
 
-#define NS_PER_S 1000000000ull
-#define QUEUE_SIZE_MAX 4096      /* submissions; more than that are flushed in between */
-#define COMPLETIONS_FACTOR 8     /* completions per submission: multishots give many */
 #define SEND_SIZE_MAX (1u << 30) /* of one submission: the kernel's counts are 32 bits wide */
-
-#ifndef IORING_FEAT_NO_IOWAIT /* Linux 6.15 */
-#define IORING_FEAT_NO_IOWAIT (1u << 17)
-#define IORING_ENTER_NO_IOWAIT (1u << 7)
-#endif
 
 /* gf_op.state; 0 is idle. */
 enum uring_state {
@@ -576,26 +569,10 @@ static uint32_t uring_completion(struct uring_driver *uring, uint64_t user_data,
     }
 }
 
-/* Submits, and waits for `count` completions, for timeout_ns (UINT64_MAX: for ever) at most.
- *
- * The system counts that as waiting for the disk, unless it is told otherwise. liburing can tell it
- * only since 2.10, so this makes the call itself. */
 static int uring_wait(struct uring_driver *uring, uint32_t count, uint64_t timeout_ns)
 {
-    struct io_uring *ring = &uring->ring;
-    struct __kernel_timespec timeout = {.tv_sec = (long long)(timeout_ns / NS_PER_S),
-                                        .tv_nsec = (long long)(timeout_ns % NS_PER_S)};
-    struct io_uring_getevents_arg arg = {.ts = timeout_ns == UINT64_MAX ? 0 : (uintptr_t)&timeout};
-    uint32_t flags = uring->wait_flags;
-
-    if (io_uring_sq_ready(ring) == 0 && io_uring_cq_ready(ring) >= count)
-        return 0;
-    if (uring->posix.file_ops == 0 && (ring->features & IORING_FEAT_NO_IOWAIT))
-        flags |= IORING_ENTER_NO_IOWAIT;
-    ring->sq.sqe_head = ring->sq.sqe_tail;
-    io_uring_smp_store_release(ring->sq.ktail, ring->sq.sqe_tail);
-    return io_uring_enter2((unsigned)ring->enter_ring_fd, io_uring_sq_ready(ring), count, flags,
-                           (void *)&arg, sizeof(arg));
+    return gf_uring_ring_wait(&uring->ring, uring->wait_flags, count, timeout_ns,
+                              uring->posix.file_ops > 0);
 }
 
 /* Coalescing. Returns whether anything has come; if not, *timeout_ns is what is left of it. Not
@@ -682,34 +659,13 @@ static void uring_wake(struct gf_driver *driver, struct gf_driver *peer)
 
 /* ---- Life ---- */
 
-/* Makes the ring with the best flags the kernel knows. What none of these can do has no multishot
- * receive either, and is left to epoll. */
 static int uring_setup(struct uring_driver *uring)
 {
-    static const unsigned flags[] = {
-        IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN | IORING_SETUP_TASKRUN_FLAG,
-        IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_COOP_TASKRUN | IORING_SETUP_TASKRUN_FLAG,
-    };
-    uint32_t queue_size = uring->posix.options.queue_size;
-    int error = -EINVAL;
+    int error =
+        gf_uring_ring_init(&uring->ring, uring->posix.options.queue_size, &uring->wait_flags);
 
-    if (queue_size > QUEUE_SIZE_MAX)
-        queue_size = QUEUE_SIZE_MAX;
-    for (size_t i = 0; error == -EINVAL && i < GF_COUNT(flags); i++) {
-        struct io_uring_params params = {
-            .flags = flags[i] | IORING_SETUP_SUBMIT_ALL | IORING_SETUP_CQSIZE | IORING_SETUP_CLAMP,
-            .cq_entries = queue_size * COMPLETIONS_FACTOR,
-        };
-
-        error = io_uring_queue_init_params(queue_size, &uring->ring, &params);
-    }
-    if (error == -EMFILE || error == -ENFILE)
-        return GF_EMFILE;
-    if (error < 0)
-        return error == -ENOMEM ? GF_ENOMEM : GF_EUNSUPPORTED;
-    uring->wait_flags = IORING_ENTER_GETEVENTS | IORING_ENTER_EXT_ARG;
-    if (io_uring_register_ring_fd(&uring->ring) == 1) /* saves a reference count per call */
-        uring->wait_flags |= IORING_ENTER_REGISTERED_RING;
+    if (error != GF_OK)
+        return error;
     uring->posix.ring_fd = uring->ring.ring_fd;
     uring->posix.completions = &uring->ring.cq;
     return GF_OK;

@@ -123,7 +123,7 @@ static void info_loading(const struct gf_report *report, struct gf_buf *text)
     struct gf_progress_sum sum;
 
     gf_progress_sum(report->worker, &sum);
-    if (sum.left_s == 0 && gf_view_is_cluster(&report->worker->view))
+    if (sum.left_s == 0 && report->worker->layout.has_peers)
         sum.left_s = 1; /* it waits for its peers, and clients sleep this long between two looks */
     gf_info_number(text, "loading_start_time", report->worker->server->started_ms / 1000);
     gf_info_number(text, "loading_total_bytes", sum.total);

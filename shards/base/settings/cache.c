@@ -38,6 +38,5 @@ void gf_cache_set_defaults(struct gf_loader *loader)
         return;
     settings->durability = GF_DURABILITY_NONE;
     settings->durability_is_implied = false;
-    if (settings->cluster_leaders == GF_LEADERS_SPREAD)
-        default_set(loader, "cluster-copies", "1");
+    default_set(loader, "cluster-copies", "1");
 }
