@@ -79,6 +79,7 @@ gf_library(shards
   admin/commands/debug_command.c
   admin/commands/delkeys_command.c
   admin/commands/disk_command.c
+  admin/commands/each_command.c
   admin/commands/figures_command.c
   admin/commands/function_command.c
   admin/commands/function_list.c
@@ -96,6 +97,7 @@ gf_library(shards
   admin/commands/key_walk.c
   admin/commands/latency_command.c
   admin/commands/memory_command.c
+  admin/commands/memory_sample.c
   admin/commands/migrate_command.c
   admin/commands/module_command.c
   admin/commands/office_command.c

@@ -43,7 +43,8 @@ struct node {
     const char *refusal; /* of notes_refusal */
     int64_t keys;
     int64_t used_memory;
-    int64_t free_memory; /* for keys, if it has a maxmemory */
+    int64_t counted_memory; /* what maxmemory counts; of an older release, `used_memory` */
+    int64_t free_memory;    /* for keys, if it has a maxmemory */
     int64_t maxmemory;
     int64_t move_keys_sent;
     int64_t move_keys;

@@ -80,7 +80,7 @@ static void node_print(const struct cluster *cluster, const struct node *node, i
 
     if (node->has_answered) {
         snprintf(keys, sizeof(keys), "%" PRId64, node->keys);
-        snprintf(used, sizeof(used), "%.1f", (double)node->used_memory / MB);
+        snprintf(used, sizeof(used), "%.1f", (double)node->counted_memory / MB);
     }
     if (node->maxmemory > 0)
         snprintf(limit, sizeof(limit), "%.0f", (double)node->maxmemory / MB);

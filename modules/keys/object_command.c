@@ -1,6 +1,7 @@
 /* Commands that look at how a key is stored: OBJECT, MEMORY USAGE.
  *
- * None of them counts as an access of the key. A missing key is null for all of them.
+ * None of them counts as an access of the key, or reads its value from disk. A missing key is null
+ * for all of them.
  */
 #include "core/assert.h"
 #include "modules/command/command.h"
@@ -31,9 +32,7 @@ static const struct gf_object *object_read(struct gf_exec *x, struct gf_place *r
         return NULL;
 
     const struct gf_object *object =
-        x->command->more_flags & GF_NEEDS_NO_VALUE
-            ? gf_keyspace_peek_key(place.keyspace, place.hash, place.key, x->now_ms)
-            : gf_keyspace_peek(place.keyspace, place.hash, place.key, x->now_ms);
+        gf_keyspace_peek_key(place.keyspace, place.hash, place.key, x->now_ms);
 
     gf_exec_count_lookup(x, object != NULL); /* no keymiss of it, as in Redis */
     if (object == NULL)
@@ -42,12 +41,17 @@ static const struct gf_object *object_read(struct gf_exec *x, struct gf_place *r
     return object;
 }
 
+/* A loaded module must not see a stub. In Redis, the values of all modules are "raw". */
 static void object_encoding(struct gf_exec *x)
 {
     struct gf_place place;
     const struct gf_object *object = object_read(x, &place);
 
-    if (object != NULL)
+    if (object == NULL)
+        return;
+    if (gf_object_is_stub(object) && gf_type_is_plugin(gf_object_type(object)))
+        gf_reply_bulk_text(x->reply, "raw");
+    else
         gf_reply_bulk_text(x->reply, gf_place_type(&place, object)->encoding_name(object));
 }
 
@@ -92,17 +96,19 @@ static void object_freq(struct gf_exec *x)
         gf_reply_int(x->reply, gf_object_frequency(context, object, x->now_ms));
 }
 
-/* Bytes that a key takes with its value: answers them, or puts that off. */
+/* Bytes that a key takes with its value: answers them, or puts that off. A value on disk counts
+ * with its size there, because tools ask this to learn how much a DUMP will bring. */
 static void usage_answer(struct gf_exec *x, const struct gf_type *type,
                          const struct gf_object *object, uint64_t samples)
 {
-    if ((object->flags & GF_OBJECT_POINTER) != 0) {
+    if (gf_object_is_structure(object)) {
         uint64_t steps = gf_type_steps(type, object);
 
         if (gf_exec_is_long(x, samples != 0 && samples < steps ? samples : steps))
             return;
     }
-    gf_reply_int(x->reply, (int64_t)gf_type_memory(type, object, samples, &x->pace));
+    gf_reply_int(x->reply, (int64_t)(gf_type_memory(type, object, samples, &x->pace) +
+                                     gf_object_cold_size(object)));
 }
 
 static void memory_usage(struct gf_exec *x)
@@ -117,7 +123,7 @@ static void memory_usage(struct gf_exec *x)
 
     /* Neither a hit nor a miss, unlike what OBJECT asks. */
     const struct gf_object *object =
-        gf_keyspace_peek(place.keyspace, place.hash, place.key, x->now_ms);
+        gf_keyspace_peek_key(place.keyspace, place.hash, place.key, x->now_ms);
 
     if (object == NULL)
         gf_reply_null(x->reply);
@@ -129,6 +135,7 @@ static void memory_usage(struct gf_exec *x)
 static const struct gf_command object_subcommands[] = {
     {
         .name = "ENCODING", .run = object_encoding, .flags = GF_READ | GF_NO_TOUCH, .arity = 3,
+        .more_flags = GF_NEEDS_NO_VALUE,
         .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RO,
         .since = "2.2.3", .group = "generic", .complexity = "O(1)",
         .summary = "How a value is represented in memory.",
@@ -168,7 +175,7 @@ static const struct gf_command object_subcommands[] = {
 static const struct gf_command memory_subcommands[] = {
     {
         .name = "USAGE", .run = memory_usage, .flags = GF_READ | GF_NO_TOUCH | GF_SLICED,
-        .arity = -3,
+        .more_flags = GF_NEEDS_NO_VALUE, .arity = -3,
         .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RO,
         .since = "4.0.0", .group = "server", .complexity = "O(N), N = samples",
         .summary = "Bytes that a key takes with its value.",

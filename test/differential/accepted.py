@@ -27,7 +27,7 @@ def _new_in_7_2(pair):
            b"clusterscan", b"cluster|slot-stats", b"hotkeys", b"hotkeys|start", b"hotkeys|stop",
            b"hotkeys|get", b"hotkeys|reset", b"hotkeys|help",
            b"cluster|compare", b"cluster|drain", b"cluster|status", b"cluster|spread", b"cluster|figures",
-           b"cluster|move", b"cluster|partitions", b"cluster|health"}
+           b"cluster|move", b"cluster|partitions", b"cluster|health", b"cluster|each", b"memory|sample"}
     new |= {b"commandlog", b"commandlog|get", b"commandlog|len", b"commandlog|reset",
             b"commandlog|help", b"script|show"}
     new |= {b"hexpire", b"hpexpire", b"hexpireat", b"hpexpireat", b"httl", b"hpttl", b"hexpiretime",
@@ -377,7 +377,7 @@ ACCEPTED = [
     Accepted("new-in-7.2", "CLIENT SETINFO, NO-TOUCH, CAPA, MAINT_NOTIFICATIONS and WAITAOF "
              "are newer than 7.0; CLIENT DURABILITY is this server's own, and COMMAND LIST knows "
              "DEBUG's subcommands, SENTINEL, HEALTH, and CLUSTER COMPARE, RECOVER, SPREAD, DRAIN, STATUS, FIGURES, "
-             "MOVE, PARTITIONS, HEALTH",
+             "MOVE, PARTITIONS, HEALTH, EACH, and MEMORY SAMPLE",
              _new_in_7_2),
     Accepted("odd-cursor", "cursors are read as in 7.0", newer.odd_cursor),
     Accepted("lowest-count", "LREM takes -2^63, as in 7.0", newer.lowest_count, ends=True),

@@ -77,7 +77,7 @@ class Ways:
         """All values are cold, and those of `probes` have left the write buffers."""
         def are_written():
             reads = self.figure("cold_reads")
-            ask(self.client, [("OBJECT", "ENCODING", key) for key in probes])
+            ask(self.client, [("DEBUG", "DIGEST-VALUE", key) for key in probes])
             return self.figure("cold_reads") - reads == len(probes)
 
         self.assertTrue(eventually(are_written, 60))
@@ -107,6 +107,23 @@ class Ways:
                 self.fill()
                 self.compare(commands)
                 self.check_reads()
+
+    def test_measuring_reads_no_value(self):
+        sizes = {"text": 5000, "long": 3 << 20, "big list": 8000, "quick list": 30_000, "table": 9000}
+        writes = [("SET", "text", "x" * 5000), ("SETRANGE", "long", 3 << 20, "x"), ("RPUSH", "big list", *["x" * 4000] * 2),
+                  ("RPUSH", "quick list", *["x" * 100] * 300), ("HSET", "table", "a", "x" * 9000),
+                  ("JSON.SET", "json", "$", "[1, 2]")]
+        self.fill()
+        self.compare([it for write in writes for it in (write, ("TYPE", write[1]))])
+        self.await_disk(len(STRINGS) + len(DATA) + len(writes), ["text"])
+        keys = [write[1] for write in (*DATA, *writes)]
+        self.compare([(*look.split(), key) for look in ("TYPE", "TTL", "OBJECT ENCODING", "OBJECT REFCOUNT") for key in keys])
+        usage = dict(zip(keys, ask(self.client, [("MEMORY", "USAGE", key, "SAMPLES", 0) for key in keys])))
+        sample = {key.decode(): parts for key, *parts in plain(self.client.call("MEMORY", "SAMPLE", 0, 1))}
+        self.assertEqual((self.figure("cold_reads"), self.figure("cold_blocking_reads")), (self.reads, self.blocking_reads))
+        self.assertEqual({key: sum(parts) for key, parts in sample.items()}, usage)
+        for key, size in sizes.items():
+            self.assertTrue(sample[key][0] < 100 and size <= sample[key][1] < 1.2 * size, (key, sample[key]))
 
     def test_a_digest_reads_ahead(self):
         self.fill()

@@ -9,6 +9,7 @@ import base64
 import contextlib
 import itertools
 import os
+import re
 import shutil
 import sys
 import threading
@@ -19,7 +20,8 @@ from pathlib import Path
 from cluster_nodes import Cluster
 from monitoring import add_http_ports
 from replicaof import Mock
-from spread_nodes import Spread
+from spread_load import ask
+from spread_nodes import Spread, info
 from support import resp
 from support.fixture import eventually, run, start_server
 from support.following import call, order, start_source
@@ -32,6 +34,7 @@ except ImportError:
     sys.exit("this test needs Chromium and Selenium: tools/setup --develop")
 
 MARKUP = "<img src=x onerror=alert(1)>"
+CACHE = ("--maxmemory", "40mb", "--maxmemory-policy", "allkeys-hits")
 LOOKS = {"narrow": (375, "light"), "dark": (1240, "dark"), "light": (1240, "light")}
 FLAGS = ("--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
          "--disable-background-networking", "--disable-component-update", "--no-proxy-server",
@@ -81,6 +84,30 @@ class BrowserCase(unittest.TestCase):
         self.enter("#line", line + "\n")
         self.sees(".reply:last-child", reply)
 
+    def rows(self, selector):
+        """The texts of the cells, by the first of each row."""
+        return {first: others for first, *others in self.browser.execute_script(
+            "return [...document.querySelectorAll(arguments[0] + ' tbody tr')]"
+            ".map(row => [...row.cells].map(it => it.innerText.trim()))", selector)}
+
+    def press(self, selector, label, button=None):
+        """A button in the row, or the button, whose name is exactly `label`."""
+        def found():
+            return self.browser.execute_script("""
+                const [selector, label, button] = arguments;
+                const name = [...document.querySelectorAll(selector + ' code')].find(it => it.textContent == label);
+                return !button ? name?.closest('button')
+                  : [...name?.closest('tr').querySelectorAll('button') ?? []].find(it => it.textContent == button);
+                """, selector, label, button)
+
+        self.assertTrue(eventually(found, 30), f"{label}: {self.text('main')[:2000]}")
+        found().click()
+
+    def confirm(self, label, answer="Delete"):
+        self.assertTrue(eventually(lambda: self.text("#question code"), 30))
+        self.assertEqual(self.browser.find_element("css selector", "#question code").get_attribute("textContent"), label)
+        self.click("#confirm form", answer)
+
     def check_looks(self, name):
         """It fits the screen's width, and follows the system's colours."""
         for look, (width, scheme) in LOOKS.items():
@@ -125,10 +152,85 @@ class OneNode(BrowserCase):
             client.pipeline([("SET", key, "v" * 4000) for key in range(390)])
         self.open(self.port)
         self.sees("#facts", "390, 1.5", "94% full")
+        self.sees("#charts", "Values on disk 1.5 MiB 390 keys, 94% full", "Reads from disk / s 0")
+        self.assertNotRegex(self.text("#view-overview"), "nothing is on disk|Free disk|[bB]ackup")
         self.sees("#health", "Needs attention", "what cold-size can hold")
         with self.server.client() as client:
             client.call("CONFIG", "SET", "maxmemory", 15000)
         self.sees("#health", "The keys of values on disk take")
+
+    def test_a_full_cache_is_full_and_healthy(self):
+        self.server.end()
+        self.server.restart("--http-port", self.port, "--durability", "none", *CACHE)
+        self.open(self.port)
+        client, numbers = self.enterContext(self.server.client(60)), itertools.count()
+        self.assertTrue(eventually(
+            lambda: ask(client, [("SETRANGE", next(numbers), 4000, "x") for _ in range(1000)])
+            and re.search(r"(9[5-9]|10\d)% of 40 MiB .* Evictions / s [1-9]", self.text("#charts")), 60), self.text("#charts"))
+        self.assertRegex(self.text("#nodes"), r"MiB · (9[5-9]|10\d)%")
+        self.sees("#health", "Healthy")
+
+    def test_measuring_is_no_read_from_disk(self):
+        self.server.end()
+        self.server.restart("--http-port", self.port, "--durability", "none", "--cold-size", "16mb", "--cold-eager", "yes")
+        client = self.enterContext(self.server.client(60))
+        ask(client, [("SET", f"page:{i}", "v" * 4000) for i in range(500)])
+        self.assertTrue(eventually(lambda: info(client, "memory")["cold_keys"] == "500", 30))
+        ask(client, [("CONFIG", "RESETSTAT")])
+        self.open(self.port, "keys")
+        self.sees("#key-list", "page:", "string")
+        self.click("nav", "Hot")
+        self.click("#find-big", "Sample")
+        self.sees("#big", "on disk 4 KiB", "all 500 keys")
+        self.click("nav", "Prefixes")
+        self.sees("#prefix-tree", "page: 500", "1.9 MiB")
+        self.assertEqual(info(client, "stats")["cold_reads"], "0")
+
+    def test_the_tree_of_prefixes(self):
+        self.call("MSET", *(it for i in range(30) for it in (f"app:user:{i}", "x" * 1000, f"app:cart/{i % 3}", "x")),
+                  "app:", 1, "plain", 1)
+        self.open(self.port, "prefixes")
+        self.press("#prefix-tree", "app:")
+        self.sees("#prefix-tree", "app:user:", "From all 35 keys")
+        self.assertEqual([(name, cells[0]) for name, cells in self.rows("#prefix-tree").items() if name != "other keys"],
+                         [("All keys", "35"), ("app:", "34"), ("app:user:", "30"), ("app:cart/", "3")])
+        self.press("#prefix-tree", "app:cart/", "Delete")
+        self.sees("#question", "About 3 keys in database 0")
+        self.check_looks("delete")
+        self.confirm("app:cart/", "Cancel")
+        self.press("#prefix-tree", "app:user:", "Delete")
+        self.confirm("app:user:")
+        self.sees("#view-prefixes", "Deleted 30 keys", "From all 5 keys")
+        self.check_looks("prefixes")
+        self.assertEqual(self.call("DBSIZE"), resp.number(5))
+
+    def test_odd_names_are_text_and_are_deleted_exactly(self):
+        names = {MARKUP.encode(): MARKUP, b"'\"": "'\"", b"*": "*", b"?": "?", b"[a-z]": "[a-z]", b"a": "a", b"a ": "a ",
+                 b"\\": r"\\", b"\xff": r"\xff", br"\xff": r"\\xff", "ÿ".encode(): "ÿ", b"\r\n\0\x1b": r"\r\n\x00\x1b",
+                 "\u202e魚".encode(): r"\xe2\x80\xae魚", b"%41": "%41"}
+        keys = {name + b":" + end for name in names for end in (b"1", b"2")}
+        self.call("SELECT", 5)
+        self.call("MSET", *(it for key in keys for it in (key, key)))
+        self.open(self.port, "prefixes")
+        self.enter("#prefixes-db", "5\n")
+        for name, label in names.items():
+            self.press("#prefix-tree", f"{label}:", "Keys")
+            self.assertTrue(eventually(lambda: self.text("#key-list") == " ".join(
+                f"{label}:1 string {label}:2 string 2 keys".split()), 30), self.text("#key-list"))
+            self.press("#key-list", f"{label}:1")
+            self.sees("#key h2", f"{label}:1")
+            self.click("#key", "Delete")
+            self.confirm(f"{label}:1")
+            self.sees("#key-list", "1 key")
+            keys.remove(name + b":1")
+            self.assertEqual(set(resp.plain(self.call("KEYS", "*"))), keys)
+            self.click("nav", "Prefixes")
+            self.sees("#prefix-tree", f"From all {len(keys)} key")
+            self.press("#prefix-tree", f"{label}:", "Delete")
+            self.confirm(f"{label}:")
+            keys.remove(name + b":2")
+            self.sees("#prefix-tree", f"From all {len(keys)} key")
+            self.assertEqual(set(resp.plain(self.call("KEYS", "*"))), keys)
 
     def test_the_overview_tells_of_a_feed(self):
         for line in "SET a,b string", "FEED.CREATE a,b", "SET key v", "CONFIG SET hints-max-size 10":
@@ -185,6 +287,16 @@ class OneNode(BrowserCase):
         self.sees("#key", "mine")
         self.click("#key-list", "other")
         self.sees("#failure", "NOPERM")
+        self.click("nav", "Prefixes")
+        self.sees("#prefix-tree", "From all 1 key.")
+        self.press("#prefix-tree", "app:", "Delete")
+        self.confirm("app:")
+        self.sees("#failure", "NOPERM", "delkeys")
+        self.click("nav", "Slow log")
+        self.sees("#failure", "NOPERM", "slowlog")
+        self.call("ACL", "SETUSER", "reader", "+slowlog")
+        self.click("#slow-form", "Refresh")
+        self.sees("#slow-list", "Only one node is shown: NOPERM")
         self.call("ACL", "DELUSER", "reader")
         self.sees("#sign-in", "User")
 
@@ -316,14 +428,21 @@ class OneNode(BrowserCase):
     def test_hot_and_big_keys(self):
         self.call("MSET", "small", "x", f"big {MARKUP}", "x" * 100_000)
         self.open(self.port, "top")
-        self.click("#find-big", "Scan")
+        self.click("#find-big", "Sample")
         self.sees("#big tbody tr", f"big {MARKUP}", "KiB")
         self.click("#find-hot", "Sample")
         self.assertTrue(eventually(lambda: self.call("SET", 'a "hot" 魚', b"\xff") and self.call("TTL", 'a "hot" 魚')
-                                   and self.call("GET", "small") and "In a sample" in self.text("#hot"), 30))
+                                   and self.call("GET", "small") and "In 3 seconds" in self.text("#hot"), 30))
         self.sees("#hot tbody tr", 'a "hot" 魚')
         self.check_looks("top")
-        self.assertTrue(eventually(lambda: b"monitor_clients:0" in self.call("INFO", "clients").value, 30))
+        self.assertIsNone(resp.plain(self.call("HOTKEYS", "GET")))
+
+    def test_a_running_survey_is_left_alone(self):
+        self.call("HOTKEYS", "START", "METRICS", 1, "CPU")
+        self.open(self.port, "top")
+        self.click("#find-hot", "Sample")
+        self.sees("#failure", "hotkey tracking session already in progress")
+        self.assertEqual(resp.plain(self.call("HOTKEYS", "GET"))[0][:2], [b"tracking-active", 1])
 
     def test_clients_and_the_slow_log(self):
         self.call("CLIENT", "SETNAME", "<img/src=x>")
@@ -352,7 +471,7 @@ class OneNode(BrowserCase):
         self.answers("SELECT 1", "OK")
         self.answers("GET n", "(nil)")
         self.enter("#line", "FLUSHALL\n")
-        self.browser.switch_to.alert.dismiss()
+        self.confirm("FLUSHALL", "Cancel")
         self.sees(".reply:last-child", "(not run)")
         self.enter("#shell-db", "99")
         self.answers("DEL n", "out of range")
@@ -474,6 +593,53 @@ class Clusters(BrowserCase):
         node.resume()
         self.sees("#health", "Healthy")
 
+    def check_all_nodes(self, own, other, key):
+        """Only `other` sees the commands on `key`."""
+        client = self.enterContext(other.client(60))
+        ask(client, [("MSET", *(it for i in range(first, first + 1000)
+                                for it in (f"{{one}}:{i}" if i % 4 == 0 else f"all:{i}", i)))
+                     for first in range(0, 40_000, 1000)])
+        self.open(own.http_port, "prefixes")
+        self.sees("#prefix-tree", "Estimates from a random")
+        for prefix, keys_count in ("{one}:", 10_000), ("all:", 30_000):
+            estimate = self.rows("#prefix-tree")[prefix][0]
+            self.assertAlmostEqual(int(estimate.removeprefix("≈ ").replace(",", "")), keys_count, delta=2000)
+        self.click("#prefix-tree", "Sample more")
+        self.sees("#prefix-tree", "From all 40,000 keys", "{one}: 10,000")
+        self.press("#prefix-tree", "all:", "Delete")
+        self.confirm("all:")
+        self.sees("#view-prefixes", "Deleted 30,000 keys", "From all 10,000 keys")
+        self.click("nav", "Hot")
+        self.click("#find-hot", "Sample")
+        self.assertTrue(eventually(lambda: ask(client, [("READONLY",), ("GET", key), ("GET", key), ("GET", "other")])
+                                   and self.text("#hot .pages"), 30))
+        self.sees("#hot tbody tr", f"{key} {other.name} 67%")
+        ask(client, [("CONFIG", "SET", "slowlog-log-slower-than", 0), ("ECHO", MARKUP),
+                     ("CONFIG", "SET", "slowlog-log-slower-than", -1)])
+        self.click("nav", "Slow log")
+        self.assertTrue(eventually(lambda: other.name in self.rows("#slow-list").get(f"ECHO {MARKUP}", []), 30))
+        other.kill()
+        self.click("#slow-form", "Refresh")
+        self.sees("#slow-list", f"{other.name} is left out")
+        self.assertTrue(eventually(lambda: own.call("DBSIZE").kind == ":", 60))
+        self.click("nav", "Hot")
+        self.click("#find-hot", "Sample")
+        self.sees("#hot", f"{other.name} is left out", "on 2 nodes")
+
+    def test_all_nodes_with_one_leader(self):
+        with Cluster(start=False) as cluster:
+            add_http_ports(cluster)
+            cluster.start()
+            cluster.wait_ready()
+            self.check_all_nodes(*cluster.others(cluster.wait_leader()), "hot")
+
+    def test_all_nodes_of_a_spread_cache(self):
+        with Spread(partitions=16, start=False) as cluster:
+            add_http_ports(cluster)
+            cluster.start()
+            cluster.wait_settled()
+            self.check_all_nodes(cluster[0], cluster[1], cluster.key_on(cluster[1]))
+
     def test_the_figures_with_one_leader(self):
         with Cluster(start=False, election_ms=4000, secret=True) as cluster:
             add_http_ports(cluster)
@@ -506,7 +672,7 @@ class Clusters(BrowserCase):
             self.browser.execute_script(THIRTY_NODES)
             name = "gofish-{}.gofish.production.svc:6379".format
             self.sees("#charts", "Requests / s 28,000", "percentile 20.5 ms median 160 µs", f"5 most on {name(2)}",
-                      "28 GiB of 56 GiB", f"23 GiB least, on {name(29)}", "backup 2 h")
+                      "28 GiB 50% of 56 GiB", f"23 GiB least, on {name(29)}", "backup 2 h")
             self.sees("#coverage", "Only 28 of 30 nodes")
             self.sees("#health", f"{name(4)} is down", f"{name(12)} sends no figures")
             self.sees("#moves", f"Drain of {name(7)}: other moves come first", f"to {name(4)}: {name(4)} is down",

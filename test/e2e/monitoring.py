@@ -15,9 +15,11 @@ from pathlib import Path
 from urllib.parse import quote
 
 from cluster_nodes import Cluster
-from spread_nodes import Spread
+from spread_load import ask
+from spread_nodes import Spread, info
 from support.certificates import Setup
 from support.fixture import binary, eventually, run, shell, start_server
+from support.resp import plain
 from support.server import PATIENCE, ROOT, _die_with_parent, free_port
 
 FILES = Path(ROOT, "tools/monitoring")
@@ -263,6 +265,119 @@ class Figures(unittest.TestCase):
             self.assertEqual(figures(client, "INFO", "everything"), {})
             client.call("CONFIG", "RESETSTAT")
             self.assertEqual(timed_count(figures(client, "INFO", "figures")["0"]), 0)
+
+
+class FullMemory(unittest.TestCase):
+    def test_a_full_cache_is_full_in_every_figure(self):
+        """Much of a small limit is code and stacks, which `used_memory` leaves out."""
+        port, limit = free_port(), 40 << 20
+        with start_server("--http-port", port, "--durability", "none", "--maxmemory", limit,
+                          "--maxmemory-policy", "allkeys-hits") as server, server.client(LIMIT_S) as client:
+            ask(client, [("SETRANGE", i, 4000, "x") for i in range(12_000)])
+            line = figures(client, "INFO", "figures")["0"]
+            for counted in (info(client, "memory")["used_memory_counted"], line["used_memory_counted"],
+                            samples(get(port))["gofish_memory_counted_bytes",]):
+                self.assertAlmostEqual(int(counted) / limit, 1, delta=0.1)
+            self.assertIn(b"nine tenths of maxmemory", plain(client.call("MEMORY", "DOCTOR")))
+            self.assertNotEqual(line["evicted"], "0")
+
+
+def each(client, *words):
+    """The replies by node, with errors as text."""
+    return {plain(name).decode(): reply.value.decode() if reply.is_error() else plain(reply)
+            for name, reply in (pair.value for pair in client.call("CLUSTER", "EACH", *words).value)}
+
+
+def uses_by_node(client):
+    reports = {node: dict(zip(reply[0][::2], reply[0][1::2])) for node, reply in each(client, "HOTKEYS", "GET").items()}
+    return {node: report[b"by-uses"] for node, report in reports.items()}
+
+
+def sample(client, slices_count, *slices):
+    return [key for it in slices for key, _, _ in plain(client.call("MEMORY", "SAMPLE", it, slices_count))]
+
+
+class AllNodes(unittest.TestCase):
+    """CLUSTER EACH and MEMORY SAMPLE."""
+
+    def check_sample(self, node):
+        """Half of the keys are in one partition, and must be no less likely than the others."""
+        keys = [f"{prefix}:{i}".encode() for prefix in ("{one}", "all") for i in range(4000)]
+        with node.client(LIMIT_S) as client:
+            ask(client, [("SET", "elsewhere", 1), ("SELECT", 2), *(("SET", key, 1) for key in keys),
+                         ("ACL", "SETUSER", "few", "on", ">x", "%R~all:1?", "%W~*", "+@read", "+select", "db=2")])
+            self.assertEqual(sorted(sample(client, 7, *range(7))), sorted(keys))
+            part = sample(client, 8, 3)
+            for prefix in b"{one}", b"all":
+                self.assertAlmostEqual(sum(key.startswith(prefix) for key in part), 500, delta=150)   # 7 sigma
+            client.call("AUTH", "few", "x")
+            self.assertCountEqual(sample(client, 1, 0), [b"all:%d" % i for i in range(10, 20)])
+
+    def check_rights(self, node):
+        with node.client(LIMIT_S) as client:
+            ask(client, [("ACL", "SETUSER", "some", "on", ">x", "+cluster|each", "+slowlog|len"), ("AUTH", "some", "x")])
+            self.assertEqual({type(it) for it in each(client, "SLOWLOG", "LEN").values()}, {int})
+            for words, error in {"SLOWLOG GET": b"NOPERM", "HOTKEYS GET": b"NOPERM", "GET a": b"runs only",
+                                 "SLOWLOG NONE": b"unknown subcommand", "SLOWLOG LEN 1": b"wrong number"}.items():
+                self.assertIn(error, client.call("CLUSTER", "EACH", *words.split()).value)
+
+    def check_cluster(self, cluster, asked, other):
+        self.check_sample(asked)
+        self.check_rights(asked)
+        client = self.enterContext(asked.client(LIMIT_S))
+        other.call("CONFIG", "SET", "slowlog-log-slower-than", 0)
+        ask(self.enterContext(other.client(LIMIT_S)), [("COMMAND", "INFO", *["x" * 200] * 40)] * 100)
+        logs = each(client, "SLOWLOG", "GET", 128)
+        self.assertEqual({node: sum(entry[3][0] == b"COMMAND" for entry in log) for node, log in logs.items()},
+                         {node.name: 100 * (node is other) for node in cluster})
+        other.pause()
+        self.assertEqual(each(client, "SLOWLOG", "RESET"),
+                         {node.name: "ERR the node does not answer" if node is other else b"OK" for node in cluster})
+        for leaving in self.enterContext(asked.client(LIMIT_S)), client:
+            leaving.send("CLUSTER", "EACH", "SLOWLOG", "LEN")
+        client.close()
+        asked.process.terminate()
+        other.resume()
+        self.assertEqual(asked.wait_exit(60), 0)
+
+    def test_one_node(self):
+        server = self.enterContext(start_server("--cluster-enabled", "yes", "--renamed-commands", "SLOWLOG LAZY",
+                                                "--disabled-commands", "HOTKEYS"))
+        self.check_sample(server)
+        client = self.enterContext(server.client(LIMIT_S))
+        self.assertEqual(each(client, "LAZY", "RESET"), {"": b"OK"})
+        for name in "SLOWLOG", "HOTKEYS":
+            self.assertIn(b"runs only", client.call("CLUSTER", "EACH", name, "RESET").value)
+        for words in (1, 1), (-1, 1), (0, 0), (0, 2 ** 24 + 1), ("x", 2):
+            self.assertTrue(client.call("MEMORY", "SAMPLE", *words).is_error(), words)
+        ask(client, [("SELECT", 3), ("SET", "k" * 300, 1)])
+        self.assertEqual(sample(client, 1, 0), [b"k" * 256])
+        ask(client, [("MSET", *(it for i in range(21_000) for it in (i, i)))])
+        self.assertIn(b"too many keys", client.call("MEMORY", "SAMPLE", 0, 1).value)
+
+    def test_one_leader(self):
+        cluster = self.enterContext(Cluster(secret=True, cores=(1, 2, 2), election_ms=4000))
+        cluster.wait_ready()
+        leader = cluster.wait_leader()
+        asked, other = cluster.others(leader)
+        client = self.enterContext(asked.client(LIMIT_S))
+        self.assertEqual(set(each(client, "HOTKEYS", "START", "METRICS", 1, "USES").values()), {b"OK"})
+        for count, node in enumerate((leader, asked, other), 1):
+            ask(self.enterContext(node.client(LIMIT_S)), [("READONLY",), *[("GET", "a")] * count])
+        self.assertEqual(uses_by_node(client), {leader.name: [b"a", 1], asked.name: [b"a", 2], other.name: [b"a", 3]})
+        self.check_cluster(cluster, asked, other)
+
+    def test_spread(self):
+        for copies_count in 1, 3:
+            with self.subTest(copies_count), Spread(copies_count=copies_count, partitions=16, cores=(2, 1, 1),
+                                                    secret=True, election_ms=4000) as cluster:
+                cluster.wait_settled()
+                keys = {node.name: cluster.key_on(node).encode() for node in cluster}
+                client = self.enterContext(cluster[0].client(LIMIT_S))
+                self.assertEqual(set(each(client, "HOTKEYS", "START", "METRICS", 1, "USES").values()), {b"OK"})
+                ask(client, [*(("GET", key) for key in keys.values()), ("MGET", *keys.values())])
+                self.assertEqual(uses_by_node(client), {name: [key, 2] for name, key in keys.items()})
+                self.check_cluster(cluster, cluster[0], cluster[1])
 
 
 class Prometheus(unittest.TestCase):

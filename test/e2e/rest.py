@@ -72,6 +72,15 @@ class Everywhere(unittest.TestCase):
                 self.assertIn("NOPERM", client.ask("/get/b", **app)[1]["error"])
                 self.assertEqual([list(reply) for reply in client.ask("/pipeline", scripts, **app)[1]], [["error"]] * 8)
 
+    def test_words_of_any_bytes(self):
+        port, key = free_port(), bytes(range(256))
+        with start_server("--http-port", port) as server, server.client() as client, Rest(port) as rest:
+            self.assertEqual(rest.ask("/pipeline?latin1", [["SET", key.decode("latin1"), 1], ["SET", "", "\xe4"]]),
+                             (200, [{"result": "OK"}] * 2))
+            for word in "\u0100", "a\u9b5a", "\U0001f41f":
+                self.assertRegex(str(rest.ask("/pipeline?latin1", [["FLUSHALL"], ["GET", word]])), "400.*above U.00FF")
+            self.assertEqual([client.call("GET", it).value for it in (key, "")], [b"1", b"\xe4"])
+
     def test_one_node(self):
         port = free_port()
         with start_server("--http-port", port, password="secret"), Rest(port) as client:

@@ -142,6 +142,13 @@ class HotKeys(Case):
         self.check(OK, "HOTKEYS", "RESET")
         self.assertIsNone(directly(self.client, "HOTKEYS", "GET"))
 
+    def test_by_uses(self):
+        self.start("2 USES NET")
+        self.client.pipeline([("SET", "large", "x" * 1000), ("GET", "a"), ("MGET", "a", "b"), ("MGET", "b", "a")])
+        found = hot(self.client)
+        self.assertEqual((found["by-uses"], found["total-uses"]), ([b"a", 3, b"b", 2, b"large", 1], 6))
+        self.assertEqual(found["by-net-bytes"][0], b"large")
+
     def test_scripts_and_transactions_count_and_long_names_are_cut(self):
         self.start("1 NET COUNT 1")
         for way in WAYS:

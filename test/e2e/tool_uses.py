@@ -65,7 +65,7 @@ class Tools(unittest.TestCase):
 
     def commands(self):
         self.send(("SCAN", 0, "COUNT", 1000, "TYPE", "set"), ("DEBUG", "DIGEST"),
-                  ("MEMORY", "USAGE", "sliced", "SAMPLES", 0),
+                  ("MEMORY", "USAGE", "sliced", "SAMPLES", 0), ("MEMORY", "SAMPLE", 0, 1),
                   *((*look.split(), key) for look in LOOKS for key in KEYS))
 
     def digests(self):

@@ -339,6 +339,7 @@ static void cluster_links(struct gf_exec *x)
 
 BY_KIND(health)
 BY_KIND(figures)
+BY_KIND(each)
 BY_KIND(status)
 BY_KIND(partitions)
 BY_KIND(move)
@@ -582,6 +583,15 @@ static const struct gf_command cluster_subcommands[] = {
         .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the number of nodes",
         .summary = "The load, memory and disk of each node of a cluster. Only go-fish has it.",
         .tips = "nondeterministic_output",
+    },
+    {
+        .name = "EACH", .run = cluster_each, .arity = -4, .traits = GF_ABOUT_REPLICAS,
+        .flags = GF_HOME | GF_STALE_OK | GF_NOSCRIPT | GF_NO_MULTI | GF_ADMIN,
+        .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the number of nodes",
+        .summary = "Runs SLOWLOG, COMMANDLOG or HOTKEYS on each node. Only go-fish has it.",
+        .tips = "nondeterministic_output",
+        GF_ARGS({.name = "command", .type = GF_ARG_STRING},
+                {.name = "argument", .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE}),
     },
     {
         .name = "ADDSLOTS", .run = cluster_reshape, .flags = CLUSTER_CHANGE, .arity = -3,

@@ -2,6 +2,7 @@
 #include "shards/admin/commands/cluster_kind.h"
 
 #include "shards/admin/commands/cluster_health.h"
+#include "shards/admin/commands/each_command.h"
 #include "shards/admin/commands/figures_command.h"
 #include "shards/admin/commands/info.h"
 #include "shards/admin/commands/office_command.h"
@@ -78,6 +79,7 @@ static const struct gf_cluster_kind single = {
     .topology_init = gf_topology_init_alone,
     .health = gf_cluster_health_of_seats,
     .figures = gf_cluster_figures_of_seats,
+    .each = gf_cluster_each_of_seats,
     .status = refuse_not_spread,
     .partitions = refuse_not_spread,
     .move = refuse_not_spread,
@@ -97,6 +99,7 @@ static const struct gf_cluster_kind one_leader = {
     .info_replication = gf_info_seats,
     .health = gf_cluster_health_of_seats,
     .figures = gf_cluster_figures_of_seats,
+    .each = gf_cluster_each_of_seats,
     .status = refuse_not_spread,
     .partitions = refuse_not_spread,
     .move = refuse_not_spread,
@@ -117,6 +120,7 @@ static const struct gf_cluster_kind spread = {
     .info_cluster = gf_info_map,
     .health = gf_cluster_health_of_self,
     .figures = gf_cluster_figures_of_self,
+    .each = gf_cluster_each_prepare,
     .status = gf_cluster_status_run,
     .partitions = gf_cluster_partitions_run,
     .move = gf_cluster_move_run,

@@ -29,6 +29,7 @@ struct gf_cluster_kind {
     /* Subcommands of CLUSTER. */
     void (*health)(struct gf_exec *x);
     void (*figures)(struct gf_exec *x);
+    void (*each)(struct gf_exec *x);
     void (*status)(struct gf_exec *x);
     void (*partitions)(struct gf_exec *x);
     void (*move)(struct gf_exec *x);

@@ -28,6 +28,30 @@ static void node_write(const struct gf_worker *worker, struct gf_buf *text)
                 (worker->core->now_ns - worker->server->started_ns) / GF_NS_PER_US);
 }
 
+static void memory_write(const struct gf_report *report, struct gf_buf *text)
+{
+    struct gf_report_memory memory = gf_report_memory(report);
+
+    field_write(text, "used_memory", (uint64_t)memory.used);
+    field_write(text, "used_memory_counted", (uint64_t)memory.counted);
+    field_write(text, "maxmemory", report->settings->maxmemory);
+    field_write(text, "maxmemory_full_perc", report->sum.maxmemory_full_perc);
+    field_write(text, "evicts", report->settings->maxmemory_policy != GF_NOEVICTION);
+}
+
+static void cold_write(const struct gf_report_core *sum, struct gf_buf *text)
+{
+    if (sum->cold_file_bytes == 0)
+        return;
+    field_write(text, "cold_file_bytes", sum->cold_file_bytes);
+    field_write(text, "cold_used_bytes", sum->cold_used_bytes);
+    field_write(text, "cold_keys", sum->cold_keys);
+    field_write(text, "cold_keys_bytes", sum->cold_keys_bytes);
+    field_write(text, "cold_reads", sum->cold_reads);
+    field_write(text, "cold_spills", sum->cold_spills);
+    field_write(text, "cold_errors", sum->cold_read_errors + sum->cold_write_errors);
+}
+
 /* A node without a log has neither figure. */
 static void disk_write(const struct gf_report *report, struct gf_buf *text)
 {
@@ -87,8 +111,10 @@ void gf_info_figures(const struct gf_report *report, struct gf_buf *text)
     field_write(text, "misses", sum->keyspace_misses);
     field_write(text, "input_bytes", sum->counters.bytes_in);
     field_write(text, "output_bytes", sum->counters.bytes_out);
-    field_write(text, "used_memory", (uint64_t)gf_report_memory(report).used);
-    field_write(text, "maxmemory", report->settings->maxmemory);
+    field_write(text, "evicted", sum->counters.keys_evicted);
+    field_write(text, "expired", sum->counters.keys_expired);
+    memory_write(report, text);
+    cold_write(sum, text);
     disk_write(report, text);
     margins_write(report, text);
     reply_times_write(sum->counters.reply_times, text);

@@ -9,6 +9,7 @@
 #include "shards/worker.h"
 
 #define COUNT_DEFAULT 10
+#define METRICS_MAX 2 /* in one survey, as in Redis */
 
 struct plan_fanout {
     struct gf_fanout_command fanout; /* first */
@@ -55,26 +56,29 @@ static uint32_t count_read(struct gf_args *args, uint32_t max, enum gf_message_i
 /* Like Redis, it skips unknown metrics. */
 static void metrics_read(struct gf_args *args, struct gf_key_survey_plan *plan)
 {
-    static const char *const names[GF_KEY_SURVEY_METRICS] = {"CPU", "NET"};
+    static const char *const names[GF_KEY_SURVEY_METRICS] = {"CPU", "NET", "USES"};
+    bool has_any = false;
     uint32_t count;
 
     if (gf_args_left(args) < 2 || !gf_args_skip_if(args, "METRICS"))
         gf_args_fail(args, GF_MSG_HOTKEYS_NO_METRICS);
-    count = count_read(args, GF_KEY_SURVEY_METRICS, GF_MSG_HOTKEYS_METRICS);
+    count = count_read(args, METRICS_MAX, GF_MSG_HOTKEYS_METRICS);
     if (gf_args_left(args) < count)
         gf_args_fail(args, GF_MSG_HOTKEYS_FEW_METRICS);
     for (uint32_t i = 0; i < count && args->error == GF_MSG_NONE; i++) {
         struct gf_bytes name = gf_args_next(args);
-        int metric = gf_bytes_is(name, "CPU") ? GF_KEY_SURVEY_NS : GF_KEY_SURVEY_BYTES;
+        int metric = 0;
 
-        if (!gf_bytes_is(name, names[metric]))
+        while (metric < GF_KEY_SURVEY_METRICS && !gf_bytes_is(name, names[metric]))
+            metric++;
+        if (metric == GF_KEY_SURVEY_METRICS)
             continue;
         args->error_name = names[metric];
         if (plan->wants[metric])
             gf_args_fail(args, GF_MSG_HOTKEYS_METRIC_TWICE);
-        plan->wants[metric] = true;
+        plan->wants[metric] = has_any = true;
     }
-    if (!plan->wants[GF_KEY_SURVEY_NS] && !plan->wants[GF_KEY_SURVEY_BYTES])
+    if (!has_any)
         gf_args_fail(args, GF_MSG_HOTKEYS_BAD_METRICS);
 }
 
@@ -168,7 +172,8 @@ static const struct gf_command subcommands[] = {
         .summary = "Begins to count what each key costs.", .tips = "request_policy:special",
         GF_ARGS({.name = "metrics", .type = GF_ARG_BLOCK, .token = "METRICS",
                  GF_ARGS({.name = "count", .type = GF_ARG_INTEGER},
-                         OPTION("cpu", GF_ARG_TOKEN, "CPU"), OPTION("net", GF_ARG_TOKEN, "NET"))},
+                         OPTION("cpu", GF_ARG_TOKEN, "CPU"), OPTION("net", GF_ARG_TOKEN, "NET"),
+                         OPTION("uses", GF_ARG_TOKEN, "USES"))},
                 OPTION("k", GF_ARG_INTEGER, "COUNT"),
                 OPTION("seconds", GF_ARG_INTEGER, "DURATION"),
                 OPTION("ratio", GF_ARG_INTEGER, "SAMPLE"),

@@ -10,6 +10,7 @@
 #include "shards/worker.h"
 
 #define FIELDS_ALWAYS 7
+#define SCOPED_METRICS 2 /* those of Redis, whose totals are answered even if unwanted */
 
 struct get_fanout {
     struct gf_fanout_command fanout; /* first */
@@ -40,6 +41,7 @@ static const struct {
         .totals = {"net-bytes-sampled-commands-selected-slots",
                    "net-bytes-all-commands-selected-slots", "net-bytes-all-commands-all-slots"},
     },
+    {.unit = 1, .list = "by-uses"},
 };
 
 static void get_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
@@ -130,8 +132,8 @@ static void get_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
     struct get_fanout *get = gf_container(fanout, struct get_fanout, fanout);
     const struct gf_key_survey_plan *plan = &get->plan;
     int more_scopes = plan->slots_count == 0 ? 0 : 1 + (plan->sample > 1);
-    int fields = FIELDS_ALWAYS + GF_KEY_SURVEY_METRICS * more_scopes +
-                 3 * plan->wants[GF_KEY_SURVEY_NS] + 2 * plan->wants[GF_KEY_SURVEY_BYTES];
+    int fields = FIELDS_ALWAYS + SCOPED_METRICS * more_scopes + 3 * plan->wants[GF_KEY_SURVEY_NS] +
+                 2 * plan->wants[GF_KEY_SURVEY_BYTES] + 2 * plan->wants[GF_KEY_SURVEY_USES];
 
     gf_reply_array(reply, 1);
     gf_reply_map(reply, (uint64_t)fields);
@@ -139,7 +141,7 @@ static void get_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
     gf_reply_field_int(reply, "sample-ratio", plan->sample);
     gf_reply_bulk_text(reply, "selected-slots");
     reply_slots(reply, plan);
-    for (int metric = 0; metric < GF_KEY_SURVEY_METRICS; metric++) {
+    for (int metric = 0; metric < SCOPED_METRICS; metric++) {
         for (int scope = GF_KEY_SURVEY_ALL - more_scopes; scope < GF_KEY_SURVEY_SCOPES; scope++)
             gf_reply_field_int(reply, metrics[metric].totals[scope],
                                total_of(fanout, metric, scope));
@@ -148,6 +150,9 @@ static void get_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
     if (plan->wants[GF_KEY_SURVEY_BYTES])
         gf_reply_field_int(reply, "total-net-bytes",
                            total_of(fanout, GF_KEY_SURVEY_BYTES, GF_KEY_SURVEY_SAMPLED));
+    if (plan->wants[GF_KEY_SURVEY_USES])
+        gf_reply_field_int(reply, "total-uses",
+                           total_of(fanout, GF_KEY_SURVEY_USES, GF_KEY_SURVEY_SAMPLED));
     for (int metric = 0; metric < GF_KEY_SURVEY_METRICS; metric++) {
         if (plan->wants[metric])
             reply_keys(reply, get, metric);

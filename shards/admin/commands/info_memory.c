@@ -8,6 +8,7 @@ static void info_used(const struct gf_report_memory *memory, struct gf_buf *text
 {
     gf_info_size(text, "used_memory", (uint64_t)memory->used);
     gf_info_size(text, "used_memory_rss", (uint64_t)memory->resident);
+    gf_info_size(text, "used_memory_counted", (uint64_t)memory->counted);
     gf_info_size(text, "used_memory_peak", (uint64_t)memory->peak);
     gf_info_line(text, "used_memory_peak_perc:%.2f%%",
                  100 * gf_report_ratio(memory->used, memory->peak));

@@ -28,7 +28,13 @@ struct step {
     void (*visit)(void *context, struct gf_object *object);
     void *context;
     bool has_stopped; /* at walk->cursor */
+    bool has_ended;   /* at walk->end */
 };
+
+static uint64_t hash_of(const struct gf_worker *worker, const struct gf_object *object)
+{
+    return gf_keyspace_hash(worker->server->hash_seed, gf_object_key(object));
+}
 
 /* A command that pauses has pinned the heap, and may be in the middle of a value that it locks. */
 static bool key_visit(void *context, struct gf_object *object)
@@ -36,9 +42,13 @@ static bool key_visit(void *context, struct gf_object *object)
     struct step *step = context;
     const struct gf_worker *worker = step->worker;
 
+    if (step->walk->end != 0 && gf_cursor_of(hash_of(worker, object)) >= step->walk->end) {
+        step->has_ended = true;
+        return false;
+    }
     if (!step->has_stopped && step->walk->reads_values && worker->heap->pinned > 0 &&
         (object->flags & GF_OBJECT_POINTER) && !step->walk->caller.has_all_keys) {
-        uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, gf_object_key(object));
+        uint64_t hash = hash_of(worker, object);
 
         step->has_stopped = gf_locks_has_holder(&worker->locks, hash);
         step->walk->cursor = gf_cursor_of(hash);
@@ -81,6 +91,6 @@ bool gf_key_walk_step(struct gf_worker *worker, struct gf_key_walk *walk,
         next = gf_keyspace_scan_while(keyspace, walk->cursor, STEP_KEYS, now_ms, key_visit, &step);
     if (step.has_stopped)
         return walk_gives_up(worker, walk);
-    walk->cursor = next;
-    return next == 0;
+    walk->cursor = step.has_ended ? 0 : next;
+    return walk->cursor == 0;
 }

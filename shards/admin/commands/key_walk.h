@@ -20,6 +20,7 @@ struct gf_key_walk {
     bool queued;       /* in a transaction or a script */
     bool reads_values; /* so it waits at a value that a long command is using */
     uint64_t cursor;
+    uint64_t end;        /* the cursor in front of which it ends; 0: it sees all keys */
     uint64_t stopped_ns; /* since when it waits there; or 0 */
     uint32_t misses;     /* steps of a queued walk that found that, or a partition on loan */
     bool gave_up;        /* it has waited enough: the answer is GF_MSG_SLOT_IN_USE */

@@ -1,5 +1,5 @@
-/* The MEMORY subcommands about the whole node: STATS, DOCTOR, MALLOC-STATS, PURGE. USAGE and HELP
- * are in modules/keys/object_command.c. */
+/* The MEMORY subcommands about the whole node: STATS, DOCTOR, MALLOC-STATS, PURGE, SAMPLE. USAGE
+ * and HELP are in modules/keys/object_command.c. */
 #include <stdio.h>
 
 #include "core/alloc.h"
@@ -7,6 +7,7 @@
 #include "core/buf.h"
 #include "core/text.h"
 #include "modules/command/command.h"
+#include "shards/admin/commands/memory_sample.h"
 #include "shards/admin/commands/reply_field.h"
 #include "shards/admin/commands/report.h"
 #include "shards/execution/dispatch/fanout_command.h"
@@ -128,7 +129,7 @@ static void doctor_write(const struct gf_report *report, struct gf_reply *reply)
     if (has_cold)
         doctor_add_cold(report, &text);
     /* Full memory is the usual state while values can go to disk. */
-    if (limit > 0 && (uint64_t)memory.used > limit - limit / 10 &&
+    if (limit > 0 && (uint64_t)memory.counted > limit - limit / 10 &&
         (!has_cold || report->sum.maxmemory_full_perc > 0))
         gf_buf_add_text(&text, "More than nine tenths of maxmemory are in use.\n");
     if (report->sum.maxmemory_wait_perc > 50)
@@ -182,6 +183,16 @@ static const struct gf_command subcommands[] = {
         .since = "4.0.0", .group = "server", .complexity = "O(N), N pages",
         .summary = "Gives freed memory back to the system.",
         .tips = "request_policy:all_shards|response_policy:all_succeeded",
+    },
+    {
+        .name = "SAMPLE", .run = gf_memory_sample, .arity = 4,
+        .flags = GF_HOME | GF_READ | GF_NOSCRIPT | GF_NO_MULTI,
+        .since = "7.2.0", .group = "server", .complexity = "O(N), N = keys of the slice",
+        .summary = "A random slice of the keys, with their sizes in memory and on disk. "
+                   "Only go-fish has it.",
+        .tips = "nondeterministic_output",
+        GF_ARGS({.name = "slice", .type = GF_ARG_INTEGER},
+                {.name = "slices", .type = GF_ARG_INTEGER}),
     },
     {
         .name = "STATS", .run = memory_stats, .flags = GF_HOME, .arity = 2,

@@ -33,10 +33,10 @@
 #include "shards/storage/cold/cold.h"
 #include "shards/storage/log/scrub.h"
 #include "shards/storage/memory/activity.h"
+#include "shards/storage/memory/usage.h"
 #include "shards/worker.h"
 
-#define ROUNDS_MAX 200u        /* a partition that is on loan in all of them is not counted */
-#define QUERY_REST_NS 5000000u /* between two looks at a query to other nodes */
+#define ROUNDS_MAX 200u /* a partition that is on loan in all of them is not counted */
 
 struct report_fanout {
     struct gf_fanout_command fanout; /* first */
@@ -228,7 +228,7 @@ static bool report_again(struct gf_fanout_command *fanout)
     bool awaits_others = asked->others && !gf_seat_query_is_over(asked->others);
     uint32_t uncounted = 0;
 
-    fanout->rest_ns = awaits_others ? QUERY_REST_NS : 0;
+    fanout->rest_ns = awaits_others ? GF_SEAT_QUERY_REST_NS : 0;
     if (awaits_others)
         return true;
     for (uint32_t core = 0; core < fanout->cores_count; core++)
@@ -423,6 +423,13 @@ void gf_report_await(struct gf_fanout_command *fanout, struct gf_seat_query *que
     gf_container(fanout, struct report_fanout, fanout)->others = query;
 }
 
+static int64_t memory_counted(const struct gf_report *report, const struct gf_report_memory *memory)
+{
+    if (report->settings->maxmemory == 0)
+        return gf_at_least(memory->resident, memory->used);
+    return gf_at_least(gf_usage_limit(report->worker) - gf_usage_room(report->worker), 0);
+}
+
 /* The cores were asked at different moments, so a sum or a difference may come out below zero. */
 struct gf_report_memory gf_report_memory(const struct gf_report *report)
 {
@@ -441,6 +448,7 @@ struct gf_report_memory gf_report_memory(const struct gf_report *report)
     memory.peak = gf_at_least((int64_t)atomic_load(&server->memory_peak), memory.used);
     memory.active = memory.used + (int64_t)report->sum.heap_free_size;
     memory.held = memory.active + gf_at_least(pages_free_size, 0) + (int64_t)gf_extent_free_size();
+    memory.counted = memory_counted(report, &memory);
     return memory;
 }
 

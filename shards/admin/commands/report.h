@@ -105,6 +105,7 @@ struct gf_report_memory {
     int64_t active;   /* `used`, and the free blocks on pages that hold keys */
     int64_t held;     /* `active`, and free pages that were not given back to the system */
     int64_t resident; /* what the system says that the process holds */
+    int64_t counted;  /* what maxmemory is compared with; without one, about `resident` */
 };
 
 struct gf_report_memory gf_report_memory(const struct gf_report *report);

@@ -95,6 +95,7 @@ static void status_write(const struct gf_report *report, struct gf_reply *reply)
     const struct gf_identity *identity = worker->server->identity;
     const struct gf_seat_view *own = &worker->view.seats[worker->view.self];
     struct gf_buf troubles = gf_role_troubles_of(own);
+    struct gf_report_memory memory = gf_report_memory(report);
     struct gf_buf text = {0};
 
     if (!report->conn->session.is_circuit)
@@ -102,12 +103,12 @@ static void status_write(const struct gf_report *report, struct gf_reply *reply)
     gf_info_line(
         &text,
         "report:name=%s,leased=%d,votes=%d,keys=%" PRIu64 ",used_memory=%" PRId64
-        ",maxmemory=%" PRIu64 ",free_memory=%" PRIu64 ",free_capacity=%" PRIu64
-        ",evicts=%d,evicted_keys=%" PRIu64 ",move_keys_sent=%" PRIu64 ",move_keys=%" PRIu64
-        ",copies=%" PRIu64 ",copy_entries=%" PRIu64 ",copy_entries_goal=%" PRIu64 ",lag_ms=%" PRIu64
-        ",refuses_writes=%s,speaks=%u%s,flags=%s",
+        ",used_memory_counted=%" PRId64 ",maxmemory=%" PRIu64 ",free_memory=%" PRIu64
+        ",free_capacity=%" PRIu64 ",evicts=%d,evicted_keys=%" PRIu64 ",move_keys_sent=%" PRIu64
+        ",move_keys=%" PRIu64 ",copies=%" PRIu64 ",copy_entries=%" PRIu64
+        ",copy_entries_goal=%" PRIu64 ",lag_ms=%" PRIu64 ",refuses_writes=%s,speaks=%u%s,flags=%s",
         identity->self.text, !gf_topology_is_down(worker), atomic_load(&identity->votes),
-        gf_report_keys(report, &report->sum), gf_report_memory(report).used,
+        gf_report_keys(report, &report->sum), memory.used, memory.counted,
         report->settings->maxmemory, gf_report_free_memory(report), gf_report_free_capacity(report),
         report->settings->maxmemory_policy != GF_NOEVICTION, report->sum.counters.keys_evicted,
         report->sum.move_keys_sent, report->sum.move_keys, report->sum.copies_held,

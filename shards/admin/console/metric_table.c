@@ -136,6 +136,8 @@ const struct gf_metric gf_metric_table[] = {
      .labels = "version=gofish_version,commit=redis_git_sha1,io_driver", .help = "Always 1."},
     {GAUGE("gofish_memory_noeviction"), .line = "maxmemory_policy", .is = "noeviction",
      .help = "1 if no key is evicted at maxmemory."},
+    {GAUGE("gofish_memory_counted_bytes"), .line = "used_memory_counted",
+     .help = "What maxmemory counts: also code, stacks and the allocator's holes."},
     {GAUGE("gofish_memory_full_ratio"), .line = "maxmemory_full_perc", .divisor = 100,
      .help = "Writes are refused at 1. It is 0 while keys can be evicted."},
     {GAUGE("gofish_memory_wait_ratio"), .line = "maxmemory_wait_perc", .divisor = 100,

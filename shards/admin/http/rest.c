@@ -62,6 +62,31 @@ static void command_end(struct gf_http_call *call)
 
 /* ---- JSON ------------------------------------------------------------------------------------ */
 
+/* In UTF-8, a character from U+0080 to U+00FF has two bytes, of which the first is C2 or C3. */
+static void latin1_add(struct gf_http_call *call)
+{
+    struct gf_buf word = {0};
+    size_t size = 0;
+
+    if (gf_buf_try_reserve(&word, call->reader.size + 1) != GF_OK) {
+        call->batch.has_failed = true;
+        call->batch.words_count++;
+        return;
+    }
+    gf_json_read_copy(&call->reader, word.data);
+    for (size_t i = 0; i < call->reader.size; i++) {
+        uint8_t byte = (uint8_t)word.data[i];
+
+        if ((byte & 0xfe) == 0xc2 && i + 1 < call->reader.size)
+            byte = (uint8_t)(byte << 6 | ((uint8_t)word.data[++i] & 0x3f));
+        else if (byte >= 0x80)
+            refuse(call, "ERR with ?latin1, no character may be above U+00FF");
+        word.data[size++] = (char)byte;
+    }
+    gf_http_batch_add_word(&call->batch, (struct gf_bytes){word.data, size});
+    gf_buf_deinit(&word);
+}
+
 /* Returns whether the token fits a body whose words are inside `depth` arrays. */
 static bool token_take(struct gf_http_call *call, enum gf_json_token token, uint32_t depth)
 {
@@ -75,7 +100,10 @@ static bool token_take(struct gf_http_call *call, enum gf_json_token token, uint
     }
     if (token < GF_JSON_STRING || token == GF_JSON_NULL || call->reader.depth != depth)
         return false;
-    gf_http_batch_add_json(&call->batch, &call->reader);
+    if (gf_bytes_is(call->request.query, "latin1"))
+        latin1_add(call);
+    else
+        gf_http_batch_add_json(&call->batch, &call->reader);
     return true;
 }
 

@@ -14,7 +14,12 @@
 struct gf_top_keys;
 struct gf_worker;
 
-enum gf_key_survey_metric { GF_KEY_SURVEY_NS, GF_KEY_SURVEY_BYTES, GF_KEY_SURVEY_METRICS };
+enum gf_key_survey_metric {
+    GF_KEY_SURVEY_NS,
+    GF_KEY_SURVEY_BYTES,
+    GF_KEY_SURVEY_USES, /* only go-fish has it */
+    GF_KEY_SURVEY_METRICS
+};
 
 /* Each scope is a part of the next one. */
 enum gf_key_survey_scope {

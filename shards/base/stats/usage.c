@@ -113,7 +113,7 @@ void gf_usage_add(struct gf_worker *worker, const struct gf_run *run, size_t mar
         }
         if (survey->plan.is_active)
             gf_key_survey_add(survey, key, is_sampled,
-                              (uint64_t[]){duration_ns, (in + out) / keys.count});
+                              (uint64_t[]){duration_ns, (in + out) / keys.count, !run->is_probe});
     }
     gf_keys_deinit(&keys);
 }

@@ -138,6 +138,14 @@ static enum gf_place of_config_set(const struct request *r)
     return of_cluster && of_node ? GF_PLACE_SPLIT : leader_if(of_cluster);
 }
 
+/* CLUSTER EACH asks a node about itself, through a stream without a client, or from within. */
+static enum gf_place of_hotkeys(const struct request *r)
+{
+    const struct gf_session *session = &r->conn->session;
+
+    return leader_if(!session->is_internal && (!session->from_peer || gf_conn_is_tunnel(r->conn)));
+}
+
 /* ---- the table ----------------------------------------------------------------------------- */
 
 /* The first row that fits decides. Its place is GF_PLACE_HERE unless it says otherwise. */
@@ -198,6 +206,7 @@ static const struct row {
     {.name = "SENTINEL"},
     {.name = "SHUTDOWN"},
     {.name = "DEBUG"},
+    {.name = "HOTKEYS", .choose = of_hotkeys},
     {.name = "SLOWLOG"},
     {.name = "COMMANDLOG"},
     {.name = "LATENCY"},

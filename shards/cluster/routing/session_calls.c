@@ -7,6 +7,7 @@
 #include "shards/base/placement/wire_format.h"
 #include "shards/base/settings/scope.h"
 #include "shards/cluster/routing/admin_request.h"
+#include "shards/cluster/routing/each.h"
 #include "shards/cluster/routing/figures.h"
 #include "shards/cluster/routing/health_call.h"
 #include "shards/cluster/routing/listeners.h"
@@ -235,6 +236,34 @@ static void join_figures(struct span *span)
     texts_join(span, true);
 }
 
+/* This node's reply is the request for all nodes, which it has checked. The map may change during
+ * the wait, so the names are copied before. */
+static void ask_each(struct span *span)
+{
+    const struct gf_cluster_map *map = &span->batch->hold.worker->directory->map;
+    struct gf_buf names = {0};
+    struct gf_reply reply;
+    const char *name;
+
+    span->round.terms.flags = 0; /* RESP2 */
+    for (uint16_t node = 0; node < map->nodes_count; node++) {
+        const struct gf_map_node *it = &map->nodes[node];
+
+        if (!gf_map_node_exists(it))
+            continue;
+        gf_buf_add(&names, (struct gf_bytes){it->name, strlen(it->name) + 1});
+        gf_chain_append(gf_party_request(gf_round_add(&span->round, it->life ? node : GF_NO_NODE)),
+                        gf_resp_body(span->own));
+    }
+    (void)gf_round_await(&span->round, GF_EACH_PATIENCE_NS);
+    gf_reply_init(&reply, span->call->reply, span->call->caller.resp);
+    gf_reply_array(&reply, span->round.count);
+    name = names.data;
+    for (uint32_t i = 0; i < span->round.count; i++, name += strlen(name) + 1)
+        gf_each_reply_node(&reply, name, gf_party_reply(span->round.parties[i]));
+    gf_buf_deinit(&names);
+}
+
 static void track(struct span *span)
 {
     struct gf_hold *hold = &span->batch->hold;
@@ -277,6 +306,15 @@ static void share(struct span *span)
         gf_call_reply_with(span->call, span->own);
 }
 
+/* Passes on another node's error, or tells that it has not answered. */
+static void fail_with(struct span *span, struct gf_bytes reply)
+{
+    if (gf_resp_is(reply, '-'))
+        gf_call_reply_with(span->call, reply);
+    else
+        refuse(span->call, GF_MSG_CLUSTER_DOWN);
+}
+
 /* The answer is an error unless all nodes agree. */
 static void need_all(struct span *span)
 {
@@ -293,6 +331,30 @@ static void need_all(struct span *span)
         return;
     }
     gf_call_reply_with(span->call, span->own);
+}
+
+/* Each node shows only the keys that the user may read. A sample without a node would mislead. */
+static void join_samples(struct span *span)
+{
+    uint64_t count = gf_resp_count(span->own);
+    struct gf_chain keys = {0};
+
+    span->round.terms.user = span->conn->session.user;
+    others_ask(span);
+    gf_chain_append(&keys, gf_resp_body(span->own));
+    for (uint32_t i = 0; i < span->round.count; i++) {
+        struct gf_bytes reply = gf_party_reply(span->round.parties[i]);
+
+        if (!gf_resp_is(reply, '*')) {
+            gf_chain_clear(&keys);
+            fail_with(span, reply);
+            return;
+        }
+        count += gf_resp_count(reply);
+        gf_chain_append(&keys, gf_resp_body(reply));
+    }
+    gf_resp_put_header(span->call->reply, '*', count);
+    gf_chain_splice(span->call->reply, &keys);
 }
 
 static void pause_all(struct span *span)
@@ -453,6 +515,8 @@ static const struct row {
      .subcommand = "RECOVER",
      .run = send_to_map,
      .applies = recovers_partitions},
+    {.name = "MEMORY", .subcommand = "SAMPLE", .run = join_samples},
+    {.name = "CLUSTER", .subcommand = "EACH", .run = ask_each},
     {.name = "CLUSTER", .subcommand = "STATUS", .run = concatenate, .needs_no_lease = true},
     {.name = "CLUSTER", .subcommand = "HEALTH", .run = join_health, .needs_no_lease = true},
     {.name = "CLUSTER", .subcommand = "FIGURES", .run = join_figures, .needs_no_lease = true},

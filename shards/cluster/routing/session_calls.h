@@ -4,6 +4,7 @@
  *   CLIENT UNBLOCK, CLIENT KILL ID, PUBSUB           all nodes; the counts are added up
  *   SAVE, BGSAVE, BGREWRITEAOF                       all nodes; SAVE needs all their answers
  *   SCRIPT KILL, FUNCTION KILL                       all nodes; one success is enough
+ *   MEMORY SAMPLE, CLUSTER EACH                      all nodes; their answers are listed
  *   CLUSTER DRAIN, MOVE, RECOVER                     the map's leader
  *   WATCH, CLIENT TRACKING                           watches.h, listeners.h
  *

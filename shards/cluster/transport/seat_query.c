@@ -8,7 +8,7 @@
 #include "shards/cluster/transport/resp.h"
 #include "shards/worker.h"
 
-#define REPLY_SIZE_MAX (64u << 10)
+#define REPLY_SIZE_MAX (4u << 20) /* 128 entries of a slow log have up to 0.6 MB */
 
 struct asked_seat {
     struct gf_seat_query *query;
@@ -96,10 +96,14 @@ bool gf_seat_query_is_over(const struct gf_seat_query *query)
     return true;
 }
 
+struct gf_bytes gf_seat_query_reply(const struct gf_seat_query *query, uint32_t seat)
+{
+    return query->seats[seat].has_answered ? gf_buf_bytes(&query->seats[seat].reply) : GF_BYTES("");
+}
+
 struct gf_bytes gf_seat_query_text(const struct gf_seat_query *query, uint32_t seat)
 {
-    struct gf_bytes reply = gf_buf_bytes(&query->seats[seat].reply);
+    struct gf_bytes reply = gf_seat_query_reply(query, seat);
 
-    return query->seats[seat].has_answered && gf_resp_is(reply, '$') ? gf_resp_body(reply)
-                                                                     : GF_BYTES("");
+    return gf_resp_is(reply, '$') ? gf_resp_body(reply) : GF_BYTES("");
 }

@@ -3,6 +3,7 @@ import { call } from './api.js';
 import { readable } from './bytes.js';
 import { $, code, onSubmit, pager, panel, table } from './dom.js';
 import { count, microseconds, plural, seconds, size } from './format.js';
+import { askEach, gapNotes } from './nodes.js';
 import { pairs } from './report.js';
 
 const ROWS_MAX = 200;
@@ -19,11 +20,14 @@ export const showClients = panel('client-list', async () => {
 });
 
 export const showSlowLog = panel('slow-list', async () => {
-  const entries = await call(['SLOWLOG', 'GET', ROWS_MAX]);
-  const rows = entries.map(([, time, took, words, address, name]) => [
-    code(words.map(word => readable(word)).join(' ')), microseconds(took),
-    name || address, new Date(1000 * time).toLocaleString()]);
-  return [table(['Command', '>Took', 'Client', '>When'], rows,
+  const { answers, gaps } = await askEach(['SLOWLOG', 'GET', ROWS_MAX]);
+  const hasNames = answers.some(it => it.node);
+  const entries = answers.flatMap(({ node, reply }) =>
+    reply.map(([, time, took, words, address, name]) => ({ node, time, took, words, client: name || address })));
+  const rows = entries.sort((a, b) => b.time - a.time).slice(0, ROWS_MAX).map(({ node, time, took, words, client }) => [
+    code(words.map(word => readable(word)).join(' ')), microseconds(took), ...hasNames ? [node] : [],
+    client === 'relay:0' ? 'of another node' : client, new Date(1000 * time).toLocaleString()]);
+  return [...gapNotes(gaps), table(['Command', '>Took', ...hasNames ? ['Node'] : [], 'Client', '>When'], rows,
     'No command has taken longer than slowlog-log-slower-than.')];
 });
 

@@ -2,13 +2,13 @@
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const ESCAPES = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
 
-export const hex = byte => byte.charCodeAt(0).toString(16).padStart(2, '0');
+const hex = byte => byte.charCodeAt(0).toString(16).padStart(2, '0');
 
 export const fromText = text =>
   Array.from(new TextEncoder().encode(text), byte => String.fromCharCode(byte)).join('');
 
 // Returns null unless the bytes are UTF-8.
-export function toText(bytes) {
+function toText(bytes) {
   try {
     return decoder.decode(Uint8Array.from(bytes, byte => byte.charCodeAt(0)));
   } catch {
@@ -24,6 +24,18 @@ export function readable(bytes, limit = 1024) {
   return toText(bytes)?.replace(/(?![\n\t]|\r\n)[\p{Cc}\p{Cf}]/gu, it => escaped(fromText(it)))
     ?? escaped(bytes);
 }
+
+const SPELLINGS = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+
+// A key or a prefix on one line. A backslash is doubled, so that the text \xff differs from that byte.
+export const spelled = (bytes, limit = 1024) =>
+  readable(bytes.replaceAll('\\', '\\\\'), limit).replace(/[\n\r\t]/g, it => SPELLINGS[it]) || '""';
+
+// A pattern as it is typed, in which \xff is that byte; and the one for all keys with a prefix.
+export const patternOf = text => fromText(text).replace(/\\(?:x([\da-f]{2})|.)/gis,
+  (it, digits) => digits ? `\\${String.fromCharCode(parseInt(digits, 16))}` : it);
+export const patternText = prefix => `${readable(prefix.replace(/[\\*?[\]]/g, '\\$&'), Infinity)
+  .replace(/[\n\r\t]/g, byte => `\\x${hex(byte)}`)}*`;
 
 const unescaped = quoted => quoted.replace(/\\(?:x([\da-fA-F]{2})|(.))/g, (_, digits, letter) =>
   digits ? String.fromCharCode(parseInt(digits, 16)) : ESCAPES[letter] ?? letter);

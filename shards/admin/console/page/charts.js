@@ -1,7 +1,9 @@
 // The overview's charts, of the whole or of the node that is chosen. figures.js makes their readings.
 import { Chart } from './chart.js';
 import { $ } from './dom.js';
-import { compact, finePercent, microseconds, perSecond, plural, seconds, size } from './format.js';
+import { featuresOf } from './figures.js';
+import { compact, finePercent, microseconds, percent, perSecond, plural, seconds, size } from './format.js';
+import { coldShare } from './judge.js';
 
 const READINGS_MAX = 300;
 
@@ -13,9 +15,11 @@ function extreme(words, nodes, valueOf, sign = 1) {
 }
 
 const backupRemark = it => Number.isFinite(it.backup_age_sec) ? 'the newest one' : 'none since the start';
-const onDisk = remark => (it, nodes) => Number.isFinite(it.free_disk) ? remark(it, nodes) : 'nothing is on disk';
+const memoryRemark = it => it.maxmemory ? `${percent(it.memory / it.maxmemory)} of ${size(it.maxmemory)}` : 'no limit';
+const coldRemark = it => it.cold_file_bytes > 0 ? `${plural(it.cold_keys, 'key')}, ${percent(coldShare(it))} full` : 'no cold-size';
 
-// `remark` gets the figures that are shown, and those of the nodes that they are made of.
+// `remark` gets the figures that are shown, and those of the nodes that they are made of. A chart that `needs`
+// a feature (figures.js) is hidden without it.
 const CHARTS = [
   { title: 'Requests / s', tone: 'teal', format: perSecond, tick: compact, value: it => it.requests,
     remark: it => plural(it.clients, 'connection') },
@@ -25,12 +29,16 @@ const CHARTS = [
     remark: (it, nodes) => extreme('most on', nodes, node => node.errors) },
   { title: 'Hit ratio', tone: 'good', format: finePercent, leastTop: 1, value: it => it.hits / (it.hits + it.misses),
     remark: it => `${perSecond(it.misses)} misses / s` },
-  { title: 'Memory', tone: 'violet', format: size, value: it => it.used_memory,
-    remark: it => it.maxmemory ? `of ${size(it.maxmemory)}` : 'no limit' },
-  { title: 'Free disk', tone: 'warn', format: size, value: it => it.free_disk,
-    remark: onDisk((it, nodes) => extreme('least, on', nodes, node => node.free_disk, -1)) },
-  { title: 'Age of the backup', tone: 'plain', format: seconds, leastTop: 60, value: it => it.backup_age_sec,
-    remark: onDisk(backupRemark) },
+  { title: 'Memory', tone: 'violet', format: size, value: it => it.memory, remark: memoryRemark },
+  { title: 'Evictions / s', tone: 'violet', format: perSecond, tick: compact, value: it => it.evicted,
+    remark: it => `${perSecond(it.expired)} expiries / s` },
+  { title: 'Values on disk', needs: 'hasCold', tone: 'warn', format: size, value: it => it.cold_used_bytes, remark: coldRemark },
+  { title: 'Reads from disk / s', needs: 'hasCold', tone: 'warn', format: perSecond, tick: compact, value: it => it.cold_reads,
+    remark: it => `${perSecond(it.cold_spills)} values / s go there` },
+  { title: 'Free disk', needs: 'hasLog', tone: 'warn', format: size, value: it => it.free_disk,
+    remark: (it, nodes) => extreme('least, on', nodes, node => node.free_disk, -1) },
+  { title: 'Age of the backup', needs: 'hasLog', tone: 'plain', format: seconds, leastTop: 60, value: it => it.backup_age_sec,
+    remark: backupRemark },
   { title: 'Network / s', tone: 'blue', format: size, value: it => it.input_bytes + it.output_bytes,
     remark: it => `${size(it.output_bytes)} of it sent` },
 ].map(row => ({ ...row, chart: new Chart(row) }));
@@ -70,10 +78,17 @@ export function offerNodes(fresh) {
   $('scope-bar').hidden = names.length < 2;
 }
 
+function chooseCharts(features) {
+  for (const { chart, needs } of CHARTS) chart.card.hidden = Boolean(needs) && !features[needs];
+  $('charts').classList.toggle('threes', CHARTS.filter(it => !it.chart.card.hidden).length % 3 === 0);
+}
+
 export function addReading(reading) {
+  if (reading.whole) chooseCharts(featuresOf([...reading.nodes.values()]));
   readings = [...readings, reading].slice(-READINGS_MAX);
   draw();
 }
 
 $('charts').replaceChildren(...CHARTS.map(row => row.chart.card));
+chooseCharts({});
 $('scope').onchange = draw;

@@ -1,5 +1,5 @@
 // Building blocks of the views. Strings only ever become text nodes, never markup.
-import { readable } from './bytes.js';
+import { readable, spelled } from './bytes.js';
 import { percent } from './format.js';
 
 export const $ = id => document.getElementById(id);
@@ -15,6 +15,7 @@ export function element(selector, ...children) {
 
 export const code = text => element('code', text);
 export const cell = bytes => code(readable(bytes));
+export const keyName = (bytes, limit) => code(spelled(bytes, limit));
 export const note = text => element('p.note', text);
 export const badge = (text, tone) => element(`span.badge.${tone}`, text);
 
@@ -57,8 +58,19 @@ export async function attempt(action, control = {}) {
 
 export function button(action, ...children) {
   const it = element('button', ...children);
+  it.type = 'button';
   it.onclick = () => attempt(() => action(it));
   return it;
+}
+
+// Asks before something that cannot be undone. `verb` labels the button that agrees.
+export function isConfirmed(verb, question, ...details) {
+  const dialog = $('confirm');
+  $('question').replaceChildren(element('h1', question), ...details);
+  $('agree').textContent = verb;
+  dialog.returnValue = '';
+  dialog.showModal();
+  return new Promise(resolve => dialog.onclose = () => resolve(dialog.returnValue === 'yes'));
 }
 
 export function onSubmit(id, action) {
@@ -80,5 +92,5 @@ export function panel(id, build) {
 }
 
 // The line below one page of a longer list. `next` is false on the last page.
-export const pager = (text, next) => element('div.toolbar.pages',
-  element('p.note.wide', text), next ? button(next, 'Next') : '');
+export const pager = (text, next, label = 'Next') => element('div.toolbar.pages',
+  element('p.note.wide', text), next ? button(next, label) : '');

@@ -1,4 +1,4 @@
-// What INFO and HEALTH say about the node itself: `faults`, which make requests fail, and `warnings`.
+// What INFO and HEALTH say about the node itself, and the figures about all: `faults`, which make requests fail, and `warnings`.
 import { count, percent, plural, seconds, size } from './format.js';
 
 export const NEARLY_FULL = 0.9;
@@ -25,10 +25,7 @@ export const refusal = (node, cause = 'no') => cause !== 'no' && `${node} refuse
 // NaN without cold-size.
 export const coldShare = info => info.cold_used_bytes / (COLD_USABLE * info.cold_file_bytes);
 
-export function lastBackup(info) {
-  if (!info.aof_enabled) return '–';
-  return info.last_backup_age_sec < 0 ? 'none since the start' : `${seconds(info.last_backup_age_sec)} ago`;
-}
+export const lastBackup = info => info.last_backup_age_sec < 0 ? 'none since the start' : `${seconds(info.last_backup_age_sec)} ago`;
 
 function sourceNote(info) {
   const progress = info.source_links > 0 && ({
@@ -55,20 +52,11 @@ const hintWarnings = it => [
 ];
 
 export function ownWarnings(info) {
-  const used = info.maxmemory_full_perc / 100;
-  const coldErrors = info.cold_write_errors + info.cold_read_errors;
-  const coldKeys = info.maxmemory > 0 ? info.cold_keys_bytes / info.maxmemory : 0;
   const unsaved = info.last_backup_age_sec < 0 ? info.uptime_in_seconds : info.last_backup_age_sec;
   const left = info.tls_server_cert_expires_in_seconds;
   return [
-    used > NEARLY_FULL && `Memory is at ${percent(used)} of maxmemory. At the limit, writes fail.`,
     info.maxmemory_wait_perc > WAIT_WARNING_PERCENT &&
       `Commands wait for memory ${percent(info.maxmemory_wait_perc / 100)} of the time.`,
-    coldShare(info) > NEARLY_FULL && info.maxmemory_policy === 'noeviction' &&
-      `Values on disk are at ${percent(coldShare(info))} of what cold-size can hold. At the limit, writes fail.`,
-    coldKeys > COLD_KEYS_WARNING &&
-      `The keys of values on disk take ${percent(coldKeys)} of maxmemory, and leave little for hot values.`,
-    coldErrors > 0 && `The disk of cold-dir has had ${plural(coldErrors, 'error')}.`,
     info.aof_enabled && unsaved > BACKUP_WARNING_S && `No backup has run for ${seconds(unsaved)}.`,
     ...destinations(info).flatMap(hintWarnings),
     info.source_state && sourceNote(info),
@@ -91,7 +79,18 @@ export function votersNote(nodes) {
   return it && it.map_voters_well === it.map_voters ? votersText(it) : '';
 }
 
+const memoryWarnings = it => [
+  it.maxmemory_full_perc > 100 * NEARLY_FULL &&
+    `${it.name} is at ${percent(it.maxmemory_full_perc / 100)} of maxmemory. At the limit, writes fail.`,
+  coldShare(it) > NEARLY_FULL && !it.evicts &&
+    `${it.name} is at ${percent(coldShare(it))} of what cold-size can hold. At the limit, writes fail.`,
+  it.maxmemory > 0 && it.cold_keys_bytes > COLD_KEYS_WARNING * it.maxmemory &&
+    `The keys of values on disk take ${percent(it.cold_keys_bytes / it.maxmemory)} of maxmemory on ${it.name}, and leave little for hot values.`,
+  it.cold_errors > 0 && `The disk of cold-dir on ${it.name} has had ${plural(it.cold_errors, 'error')}.`,
+];
+
 export const marginWarnings = nodes => [
+  ...nodes.flatMap(memoryWarnings),
   ...nodes.filter(it => it.disk_full_perc >= DISK_WARNING_PERCENT).map(it =>
     `${it.name} is at ${percent(it.disk_full_perc / 100)} of what its disk can hold. ${size(it.disk_room)} are left until writes fail.`),
   bestVoter(nodes)?.map_voters_well < bestVoter(nodes)?.map_voters && `Only ${votersText(bestVoter(nodes))}`,

@@ -1,7 +1,7 @@
 // The key browser's list.
-import { call, pipeline } from './api.js';
-import { fromText, readable } from './bytes.js';
-import { $, button, code, element, onSubmit, pager, panel } from './dom.js';
+import { call, peekAll } from './api.js';
+import { patternOf, patternText } from './bytes.js';
+import { $, attempt, button, element, keyName, onSubmit, pager, panel } from './dom.js';
 import { plural } from './format.js';
 import { showValue, typeBadge, TYPES } from './value.js';
 
@@ -22,12 +22,15 @@ async function scan(db, filter, cursor) {
 const keyButton = (db, key, type) => button(chosen => {
   for (const it of chosen.parentNode.children) it.ariaCurrent = it === chosen || null;
   return showValue(db, key);
-}, code(readable(key).replaceAll('\n', '\\n')), typeBadge(type));
+}, keyName(key), typeBadge(type));
+
+let showAgain;
 
 const showPage = panel('key-list', async (db, filter, cursor) => {
   const [next, keys] = await scan(db, filter, cursor);
-  const types = await pipeline(keys.map(key => ['TYPE', key]), db);
+  const types = await peekAll(keys.map(key => ['TYPE', key]), db);
   const hasMore = next !== '0';
+  showAgain = () => showPage(db, filter, cursor);
   return [
     element('div.names', ...keys.map((key, i) => keyButton(db, key, types[i]))),
     pager(plural(keys.length, 'key') + (hasMore ? ', and more to search' : ''),
@@ -36,10 +39,18 @@ const showPage = panel('key-list', async (db, filter, cursor) => {
 });
 
 export function showKeys() {
-  const filter = ['MATCH', fromText($('pattern').value || '*')];
+  const filter = ['MATCH', patternOf($('pattern').value || '*')];
   if ($('type').value) filter.push('TYPE', $('type').value);
   return showPage($('keys-db').valueAsNumber, filter, '0');
 }
 
+export function browse(db, prefix) {
+  $('pattern').value = patternText(prefix);
+  $('type').value = '';
+  $('keys-db').value = db;
+  location.hash = '#keys';
+}
+
+$('key').addEventListener('deleted', () => attempt(showAgain));
 $('type').append(...Object.keys(TYPES).map(type => element('option', type)));
 onSubmit('search', showKeys);

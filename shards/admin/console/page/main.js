@@ -5,10 +5,14 @@ import { $, attempt, onSubmit } from './dom.js';
 import { showIndexes } from './indexes.js';
 import { showKeys } from './keys.js';
 import { watch } from './overview.js';
+import { showPrefixes } from './prefixes.js';
 import { showShell } from './shell.js';
 import './top.js';
 
-const ON_OPEN = { '#keys': showKeys, '#indexes': showIndexes, '#clients': showClients, '#slow': showSlowLog, '#shell': showShell };
+const ON_OPEN = {
+  '#keys': showKeys, '#prefixes': showPrefixes, '#indexes': showIndexes, '#clients': showClients, '#slow': showSlowLog,
+  '#shell': showShell,
+};
 
 function showView() {
   const tabs = [...$('tabs').children];
@@ -38,8 +42,8 @@ async function enter(user, password) {
   $('tabs').hidden = false;
   $('sign-out').hidden = false;
   window.onhashchange = showView;
-  showView();
   watch().then(signOut);
+  showView();
 }
 
 $('sign-out').onclick = signOut;

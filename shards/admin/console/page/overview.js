@@ -1,9 +1,9 @@
 // The first view. It goes on polling behind the other views, so that the charts keep their history.
-import { pipeline, SignInError, valueOf } from './api.js';
+import { pipeline, SignInError, sleep, valueOf } from './api.js';
 import { addReading, chooseNode, offerNodes } from './charts.js';
 import { describe, figuresOf, isCluster, isSpread } from './cluster.js';
 import { $, badge, button, code, element, meter, note, replaceTable, table } from './dom.js';
-import { read } from './figures.js';
+import { featuresOf, memoryOf, read } from './figures.js';
 import { count, microseconds, percent, perSecond, seconds, size } from './format.js';
 import { coldShare, destinations, lastBackup, marginWarnings, NEARLY_FULL, ownFaults, ownWarnings, votersNote } from './judge.js';
 import { parse, sum } from './report.js';
@@ -14,7 +14,11 @@ const STATUS_MS = 1200; // then the previous CLUSTER STATUS is shown
 const COMMANDS_SHOWN = 5;
 const LINES_SHOWN = 6;
 
-const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
+let names = [];
+let latestRefresh;
+
+// The nodes that the overview knows, also those that are down. There are none if it may not ask.
+export const nodeNames = async () => names.length > 0 ? names : latestRefresh.then(() => names);
 
 // Returns a function that gives the replies, or `ifLate()` after `ms`. No second request follows one that is late.
 function poller(commands, ms, ifLate) {
@@ -53,23 +57,36 @@ function showMoves(moves) {
     element('span', `${what}: `, waits ? `${waits}.` : element('span.note', progress))))));
 }
 
-function memoryOf({ used_memory: used, maxmemory: limit }) {
-  const tone = used > NEARLY_FULL * limit ? 'span.high' : 'span.note';
-  return element('span', size(used), limit > 0 ? element(tone, ` · ${percent(used / limit)}`) : '');
+// Full memory is a cache's usual state. It stands out only where writes would fail.
+function memoryCell(it) {
+  const tone = it.maxmemory_full_perc > 100 * NEARLY_FULL ? 'span.high' : 'span.note';
+  return element('span', size(memoryOf(it)), it.maxmemory > 0 ? element(tone, ` · ${percent(memoryOf(it) / it.maxmemory)}`) : '');
 }
 
-// Of a node without figures, a spread cluster may still know the memory.
+// [heading, cell, the feature that it needs]. Of a node without figures, a spread cluster may still know the memory.
+const COLUMNS = [
+  ['>Requests / s', it => perSecond(it.requests)],
+  ['>Runs / s', it => perSecond(it.commands)],
+  ['>Latency', it => microseconds(it.p99)],
+  ['>Errors / s', it => perSecond(it.errors)],
+  ['>Hits', it => percent(it.hits / (it.hits + it.misses)), 'evicts'],
+  ['>Memory', (it, node) => memoryCell({ ...node, ...it })],
+  ['>Evictions / s', it => perSecond(it.evicted), 'evicts'],
+  ['>On disk', it => size(it.cold_used_bytes), 'hasCold'],
+  ['>Disk reads / s', it => perSecond(it.cold_reads), 'hasCold'],
+  ['>Free disk', it => size(it.free_disk), 'hasLog'],
+  ['>Room', it => size(it.disk_room), 'hasLog'],
+  ['>Backup', it => seconds(it.backup_age_sec), 'hasLog'],
+];
+
 function showNodes(cluster, reading, own) {
-  const headings = ['Node', 'State', '>Requests / s', '>Runs / s', '>Latency', '>Errors / s', '>Memory', '>Free disk',
-    '>Room', '>Backup', ...cluster.headings];
+  const features = featuresOf([...reading.nodes.values()]);
+  const columns = COLUMNS.filter(([, , needs]) => !needs || features[needs]);
   const label = name => cluster.nodes.length === 1 ? name
     : button(() => chooseNode(name), name, element('span.note', name === own ? ' · this' : ''));
-  replaceTable('nodes', table(headings, cluster.nodes.map(node => {
-    const it = reading.nodes.get(node.name) ?? {};
-    return [label(node.name), badge(node.state, node.tone), perSecond(it.requests), perSecond(it.commands),
-      microseconds(it.p99), perSecond(it.errors), memoryOf({ ...node, ...it }), size(it.free_disk),
-      size(it.disk_room), seconds(it.backup_age_sec), ...node.cells];
-  })));
+  replaceTable('nodes', table(['Node', 'State', ...columns.map(([heading]) => heading), ...cluster.headings],
+    cluster.nodes.map(node => [label(node.name), badge(node.state, node.tone),
+      ...columns.map(([, cell]) => cell(reading.nodes.get(node.name) ?? {}, node)), ...node.cells])));
 }
 
 function showLoad(info) {
@@ -117,8 +134,7 @@ function showFacts(info) {
     ...evictionFacts(info),
     ...coldFacts(info),
     Durability: info.durability,
-    'Log on disk': size(info.aof_current_size),
-    'Last backup': lastBackup(info),
+    ...info.aof_enabled && { 'Log on disk': size(info.aof_current_size), 'Last backup': lastBackup(info) },
   };
   $('facts').replaceChildren(...Object.entries(facts).flatMap(
     ([name, value]) => [element('dt', name), element('dd', value)]));
@@ -143,7 +159,8 @@ async function refresh() {
   else showHealth('Healthy', 'good', [], summary);
   showMoves(cluster.moves);
   showNodes(cluster, reading, figuresOf(info, info)[0]?.name);
-  offerNodes(cluster.nodes.map(node => node.name));
+  names = cluster.nodes.map(node => node.name);
+  offerNodes(names);
   addReading(reading);
   showHints(info);
   showLoad(info);
@@ -153,7 +170,8 @@ async function refresh() {
 // Polls until the server refuses the password.
 export async function watch() {
   for (;;) {
-    const failure = await refresh().catch(error => error);
+    latestRefresh = refresh().catch(error => error);
+    const failure = await latestRefresh;
     if (failure instanceof SignInError) return;
     $('view-overview').classList.toggle('stale', Boolean(failure));
     if (failure) {

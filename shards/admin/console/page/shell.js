@@ -1,13 +1,13 @@
 // The command line.
 import { call } from './api.js';
 import { readable, split } from './bytes.js';
-import { $, element, onSubmit } from './dom.js';
+import { $, code, element, isConfirmed, onSubmit } from './dom.js';
 import { count } from './format.js';
 
 const COMMANDS_KEPT = 100;
 const ITEMS_MAX = 1000;
 const BYTES_MAX = 65536;
-const NEEDS_CONFIRMATION = /^(flushall|flushdb|shutdown)$/i;
+const NEEDS_CONFIRMATION = /^(flushall|flushdb|delkeys|shutdown)$/i;
 
 let typed = [];
 let position = 0; // in `typed`
@@ -33,8 +33,9 @@ function print(selector, text) {
 
 async function run(line) {
   const words = split(line);
-  if (NEEDS_CONFIRMATION.test(words[0]) && !confirm(`Run ${line}?`)) return '(not run)';
-  const reply = await call(words, $('shell-db').valueAsNumber);
+  const isGrave = NEEDS_CONFIRMATION.test(words[0]);
+  if (isGrave && !await isConfirmed('Run', 'Run this command?', code(line))) return '(not run)';
+  const reply = await call(words, $('shell-db').valueAsNumber, isGrave ? Infinity : undefined);
   if (/^select$/i.test(words[0])) $('shell-db').value = words[1];
   return reply;
 }

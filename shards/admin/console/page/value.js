@@ -1,7 +1,7 @@
 // One key and its value, a page at a time.
-import { inPairs, peek, pipeline, valueOf } from './api.js';
+import { call, inPairs, peek, peekAll, valueOf } from './api.js';
 import { readable } from './bytes.js';
-import { badge, cell, element, note, pager, panel, table } from './dom.js';
+import { $, badge, button, cell, element, isConfirmed, keyName, note, pager, panel, table } from './dom.js';
 import { plural, seconds, size } from './format.js';
 import { treeContent } from './tree.js';
 
@@ -12,9 +12,9 @@ const DOCUMENT_BYTES = 262144;
 // read(ask, at, length) returns the page that begins at `at`, and where the next one does. The
 // first begins at 0. ask(command, ...words) runs a command on the key.
 // A type with content(ask, at, show) lays itself out, and calls show(at) to turn to another page.
-export const facts = command => ({ content: async ask => [table(['Sketch', '>Value'], inPairs(await ask(command)))] });
+const facts = command => ({ content: async ask => [table(['Sketch', '>Value'], inPairs(await ask(command)))] });
 
-const TYPES = {
+export const TYPES = {
   string: {
     length: 'STRLEN',
     unit: ['byte'],
@@ -144,12 +144,20 @@ async function content(db, key, type, at) {
   return [page, pager(plural(length, ...type.unit), next && (() => showValue(db, key, next)))];
 }
 
+async function remove(db, key) {
+  if (!await isConfirmed('Delete', 'Delete this key?', keyName(key), note(`In database ${db}. This cannot be undone.`))) return;
+  await call(['DEL', key], db);
+  await showValue(db, key);
+  $('key').dispatchEvent(new Event('deleted'));
+}
+
 export const showValue = panel('key', async (db, key, at = 0) => {
-  const [type, ttl, memory] = await pipeline([['TYPE', key], ['TTL', key], ['MEMORY', 'USAGE', key]], db);
+  const [type, ttl, memory] = await peekAll([['TYPE', key], ['TTL', key], ['MEMORY', 'USAGE', key]], db);
   if (valueOf(type) === 'none') return [element('p.empty', 'This key does not exist.')];
   return [
-    element('div.toolbar', element('h2.wide', cell(key)), typeBadge(type)),
-    note(`${size(memory)} in memory · ${ttl === -1 ? 'no expiry' : `expires in ${seconds(ttl)}`}`),
+    element('div.toolbar', element('h2.wide', keyName(key)), typeBadge(type),
+      button(() => remove(db, key), 'Delete')),
+    note(`${size(memory)} · ${ttl === -1 ? 'no expiry' : `expires in ${seconds(ttl)}`}`),
     ...type in TYPES ? await content(db, key, TYPES[type], at)
       : [element('p.empty', 'This type belongs to a module. Read it with the command line.')],
   ];
