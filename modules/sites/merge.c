@@ -120,6 +120,13 @@ static void cell_echo(struct gf_site_merge *merge, struct gf_site_cell *cell)
     gf_site_hint_store(&merge->hint, cell, true);
 }
 
+/* Some node may be unable to load it. The sender tries again, and the version rises. */
+static bool is_of_later_type(const struct gf_site_merge *merge, const struct gf_site_cell *cell)
+{
+    return merge->key->version == 1 && gf_site_id_kind(cell->id) == GF_SITE_WHOLE &&
+           cell->has_base && cell->base.size > 0 && (uint8_t)cell->base.data[0] >= GF_TYPE_SERIES;
+}
+
 /* Replaces `old` in the value and in the hint. */
 static void cell_update(struct gf_site_merge *merge, struct meeting *it)
 {
@@ -144,7 +151,9 @@ static void cell_update(struct gf_site_merge *merge, struct meeting *it)
         cell->value = it->old.value;
     }
     echoes = needs_echo(merge, it); /* a long base is a view of the value that is about to go */
-    if (!value_update(merge, it))
+    if (is_of_later_type(merge, cell))
+        merge->result.refusal = GF_SITE_LATER_TYPE;
+    else if (!value_update(merge, it))
         merge->result.refusal = GF_SITE_NO_ROOM;
     else if (echoes)
         cell_echo(merge, cell);

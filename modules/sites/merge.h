@@ -5,6 +5,7 @@
 #include "modules/sites/sites.h"
 
 #define GF_SITE_NO_ROOM "this site cannot store the value"
+#define GF_SITE_LATER_TYPE "a value of a new type waits until both sites are updated"
 
 /* See overlay.h. */
 struct gf_site_overlay {

@@ -240,9 +240,6 @@ bool gf_site_set(struct gf_site_key *key, struct gf_bytes id, struct gf_bytes va
         return gf_site_mark_set(key, id, value);
     if (gf_site_kind_is_collection(kind))
         return gf_site_set_in(key, GF_SITE_DATA, id, value);
-    /* Some node may be unable to load it. The sender tries again, and the version rises. */
-    if (kind == GF_SITE_WHOLE && key->version == 1 && (uint8_t)value.data[0] >= GF_TYPE_SERIES)
-        return false;
     if (kind == GF_SITE_WHOLE)
         reply = GF_SITE_RUN(key, GF_SITE_DATA, "RESTORE", deadline, value, GF_BYTES("REPLACE"),
                             GF_BYTES("ABSTTL"));

@@ -68,10 +68,12 @@ static void append_values(struct gf_buf *buf, const struct gf_option *row)
     }
 }
 
-/* Choices that would make the first line wider than `width` are left out. */
+/* A brief entry has only the first sentence, and no choices that would make its line too wide. */
 static void append_option(struct gf_buf *buf, const struct gf_option *row,
-                          const struct gf_settings *defaults, size_t width)
+                          const struct gf_settings *defaults, bool is_brief)
 {
+    const char *stop = is_brief ? strstr(row->doc, ". ") : NULL;
+    size_t doc_size = stop ? (size_t)(stop + 1 - row->doc) : strlen(row->doc);
     char name[64];
     char value[1024];
     size_t size = gf_option_format(row, defaults, value, sizeof(value));
@@ -80,11 +82,11 @@ static void append_option(struct gf_buf *buf, const struct gf_option *row,
 
     gf_text_format(&head, "  --%s ", gf_option_public_name(row, name));
     append_values(&head, row);
-    if (head.size > width)
+    if (is_brief && head.size > WIDTH)
         gf_text_format(buf, "  --%s NAME\n", name);
     else
         gf_text_format(buf, "%.*s\n", (int)head.size, head.data);
-    gf_text_format(&doc, "%s [%.*s]", row->doc, (int)size, value);
+    gf_text_format(&doc, "%.*s [%.*s]", (int)doc_size, row->doc, (int)size, value);
     append_wrapped(buf, "      ", gf_buf_bytes(&doc));
     gf_buf_deinit(&doc);
     gf_buf_deinit(&head);
@@ -100,10 +102,10 @@ void gf_help_format(struct gf_buf *buf)
         const struct gf_option *row = gf_settings_find(gf_bytes_of(main_options[i]));
 
         GF_ASSERT(row != NULL);
-        append_option(buf, row, &defaults, WIDTH);
+        append_option(buf, row, &defaults, true);
     }
     gf_buf_add_text(buf, variables);
-    gf_buf_add_text(buf, "These are the main options: --help=all has the rest.\n");
+    gf_buf_add_text(buf, "These are the main options, in brief: --help=all has everything.\n");
     gf_settings_deinit(&defaults);
 }
 
@@ -120,7 +122,7 @@ void gf_help_format_all(struct gf_buf *buf)
         char name[64];
 
         if (gf_option_has_effect(&rows[i]))
-            append_option(buf, &rows[i], &defaults, SIZE_MAX);
+            append_option(buf, &rows[i], &defaults, false);
         else
             gf_text_format(&ignored, "%s ", gf_option_public_name(&rows[i], name));
     }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "modules/sites/hint.h"
+#include "modules/sites/merge.h"
 #include "modules/sites/order.h"
 #include "sim/sites/run.h"
 #include "support/seeds.h"
@@ -110,7 +111,9 @@ static void packet_arrive(struct packet *packet)
         packet->is_merged = chance(30);
     } else {
         merged = gf_site_merge(key, gf_site_bytes(&packet->message));
-        check(!merged.refusal || merged.is_early, merged.refusal);
+        check(!merged.refusal || merged.is_early ||
+                  (key->version == 1 && strcmp(merged.refusal, GF_SITE_LATER_TYPE) == 0),
+              merged.refusal);
         packet->is_used = chance(85);
         packet->is_merged = !merged.refusal;
         packet->wants_value = merged.wants_value;
@@ -183,6 +186,22 @@ static void caches_check(void)
     }
 }
 
+/* A value of a later type waits at its sender until the link has risen. */
+static void link_raise_if_needed(void)
+{
+    for (uint8_t i = 0; i < 2; i++) {
+        struct gf_loader keys = site_names(&run.sites[i], GF_SITE_DATA, &names);
+
+        while (run.sites[!i].key.version == 1 && gf_loader_left(&keys) > 0) {
+            const struct gf_object *value =
+                gf_site_find(site_key(&run.sites[i], gf_load_bytes(&keys)), GF_SITE_DATA);
+
+            if (value && gf_object_type(value) >= GF_TYPE_SERIES)
+                run.sites[0].key.version = run.sites[1].key.version = GF_SITE_VERSION;
+        }
+    }
+}
+
 /* The network works for a moment. Late packets stay under way. */
 static void values_check(void)
 {
@@ -191,6 +210,7 @@ static void values_check(void)
 
     if (run.traces)
         printf("the network heals, from site %u\n", first);
+    link_raise_if_needed();
     sites_comparison_finish(&run);
     site_settle(&run.sites[first], &run.sites[!first]);
     if (run.sites[0].key.evicted_stamp != 0 || run.sites[1].key.evicted_stamp != 0) {
@@ -272,6 +292,7 @@ static void run_calm(void)
 {
     uint32_t first = sites_below(&run, 2);
 
+    link_raise_if_needed();
     /* Two minutes in which no key expires. */
     for (uint32_t quiet = 0; quiet < 12; quiet++) {
         packets_deliver();
