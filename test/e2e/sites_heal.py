@@ -4,6 +4,7 @@
 import re
 import shutil
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 
 from site_nodes import PREFIX, SitesCase, contents, cut, deliver, link, link_to, settle
 from spread_nodes import share
@@ -235,6 +236,12 @@ class BothGoOn(SitesCase):
         self.fail("the filter never overflows")
 
     def test_after_an_overflow_the_survivor_is_preferred(self):
+        self.check_overflow("INCR", "s:n")
+
+    def test_a_script_that_declares_no_key_loses_no_increment_by_that(self):
+        self.check_overflow("EVAL", "return redis.call('INCR', 's:n')", 0)
+
+    def check_overflow(self, *increment):
         east, west = self.pair("--hints-max-size", "1mb", "--durability", "async")
         write(east, "MSET s:a 1 s:b 1; SITE.WAIT 0")
         with cut(east):
@@ -247,11 +254,15 @@ class BothGoOn(SitesCase):
         west.start()
         counts = [1]
 
-        def count_until_healed():
-            counts.append(west.ask("INCR", "s:n"))
-            return east.ask("SITE.WAIT", 10)
+        def count_until(waiting):
+            with west.leader().client(60) as client:
+                while not waiting.done():
+                    counts.append(client.call(*increment))
 
-        self.assertTrue(eventually(count_until_healed, 120, 0))
+        with ThreadPoolExecutor() as pool:
+            healed = pool.submit(eventually, lambda: east.ask("SITE.WAIT", 10), 120, 0)
+            count_until(healed)
+        self.assertTrue(healed.result())
         heal(east, west)
         self.assertEqual(west.ask("MGET", "s:a", "s:b", "s:own", "s:n"), [None, b"2", b"1", b"%d" % len(counts)])
 

@@ -112,7 +112,8 @@ enum gf_admission_verdict gf_hints_mode_check_allowed(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
-/* A script waits for the keys that it declares. It is not stopped halfway. */
+/* A script is not stopped halfway. It waits for room for the keys that it declares, and for a held
+ * link whatever it declares. */
 enum gf_admission_verdict gf_hints_mode_check_room(struct gf_admission *a)
 {
     uint32_t needed = 0;
@@ -120,8 +121,13 @@ enum gf_admission_verdict gf_hints_mode_check_room(struct gf_admission *a)
     if (!a->conn && a->script.has_begun)
         return GF_ADMIT_GO;
     for (struct calls calls = {.a = a}; calls_next(&calls);) {
-        if (calls.call.command->flags & (GF_WRITE | GF_MAY_REPLICATE))
-            needed |= covering_of(a->worker, &calls.call);
+        const struct gf_command *command = calls.call.command;
+
+        if (!(command->flags & (GF_WRITE | GF_MAY_REPLICATE)))
+            continue;
+        needed |= covering_of(a->worker, &calls.call);
+        if ((command->traits & GF_RUNS_SCRIPT) && gf_survey_link_is_held(a->worker))
+            needed |= 1u << GF_SITE_INDEX;
     }
     if (a->command->more_flags & GF_EDITS_HINTS) /* only a merge grows, and makes feeds' hints */
         needed &= a->command->flags & GF_GROWS ? GF_ALL_FEEDS : 0;

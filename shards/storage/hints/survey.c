@@ -117,12 +117,17 @@ static uint32_t feeds_outrun(const struct gf_worker *worker)
     return set;
 }
 
-uint32_t gf_survey_held(const struct gf_worker *worker)
+bool gf_survey_link_is_held(const struct gf_worker *worker)
 {
     const struct gf_destination *site = gf_hints_destination(worker, GF_SITE_INDEX);
-    bool has_hold = site && site->hold_ms != 0 && site->hold_ms > gf_core_now_ms(worker->core);
 
-    return gf_survey_full(worker) | feeds_outrun(worker) | (uint32_t)has_hold << GF_SITE_INDEX;
+    return site && site->hold_ms != 0 && site->hold_ms > gf_core_now_ms(worker->core);
+}
+
+uint32_t gf_survey_held(const struct gf_worker *worker)
+{
+    return gf_survey_full(worker) | feeds_outrun(worker) |
+           (uint32_t)gf_survey_link_is_held(worker) << GF_SITE_INDEX;
 }
 
 uint32_t gf_survey_stuck(const struct gf_worker *worker)

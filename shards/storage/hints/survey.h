@@ -34,6 +34,9 @@ uint64_t gf_survey_usual_limit(const struct gf_worker *worker);
 uint32_t gf_survey_above(const struct gf_worker *worker, uint64_t size);
 uint32_t gf_survey_full(const struct gf_worker *worker);
 
+/* gf_survey_link_is_held - an epoch is about to begin, which would void a write to a linked key. */
+bool gf_survey_link_is_held(const struct gf_worker *worker);
+
 /* gf_survey_held - those whose keys take no write now: the full ones, a link with a HOLD, and
  * a feed whose writers outrun its courier. Keys would be evicted for that backlog. */
 uint32_t gf_survey_held(const struct gf_worker *worker);
