@@ -66,6 +66,7 @@ class OneNode(unittest.TestCase):
                 with server.client() as client:
                     self.assertEqual(client.pipeline([("CONFIG", "SET", "maxmemory", "2gb"), ("CONFIG", "REWRITE")]),
                                      [OK, OK])
+                server.end()
                 server.restart("--config", file)
                 self.assertEqual(settings(server), [str(2048 * MB), "allkeys-hits", "10%", "none"])
                 self.assertEqual("cache 1gb" in file.read_text(), bool(text))

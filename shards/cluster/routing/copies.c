@@ -268,6 +268,12 @@ static struct gf_keyspace *space_find(struct gf_space *space, uint32_t db, struc
 
 /* ---- writing back ---------------------------------------------------------------------------- */
 
+static void event_save(struct copy *copy, uint32_t classes, const char *name)
+{
+    gf_save_u64(&(struct gf_saver){.chain = &copy->events}, classes);
+    gf_save_bytes(&(struct gf_saver){.chain = &copy->events}, gf_bytes_of(name));
+}
+
 /* An event of a key that has not changed, such as "keymiss", is this node's to emit. */
 static void events_emit(struct gf_events *events, struct gf_exec *x, uint32_t classes,
                         const char *name, uint32_t db, struct gf_bytes key)
@@ -286,8 +292,9 @@ static void events_emit(struct gf_events *events, struct gf_exec *x, uint32_t cl
         *copies->changed_end = copy;
         copies->changed_end = &copy->next_changed;
     }
-    gf_save_u64(&(struct gf_saver){.chain = &copy->events}, classes);
-    gf_save_bytes(&(struct gf_saver){.chain = &copy->events}, gf_bytes_of(name ? name : ""));
+    if (!name && x && x->command)
+        event_save(copy, 0, x->command->name);
+    event_save(copy, classes, name ?: "");
 }
 
 static void copy_put(struct copies *copies, struct copy *copy)

@@ -274,8 +274,10 @@ static struct gf_bytes first_change_of(const struct step *step)
     return GF_BYTES("");
 }
 
-/* Sinks tell a command's change from an expiry by `x`, and do not look into it. */
-static void events_emit(const struct step *step, const struct gf_parcel *parcel, struct gf_exec *x)
+/* Sinks tell a command's change from an expiry by `x`, and do not look into it. An entry without
+ * classes is no event: it names the command, for the change behind it that has no name. */
+static void events_emit(const struct step *step, const struct gf_parcel *parcel, struct gf_exec *x,
+                        struct gf_capture *capture)
 {
     struct gf_loader loader = gf_loader_of(step->words[2]);
     struct gf_events *events = x->events;
@@ -287,7 +289,9 @@ static void events_emit(const struct step *step, const struct gf_parcel *parcel,
         char name[EVENT_NAME_MAX];
 
         snprintf(name, sizeof(name), "%.*s", (int)text.size, text.size > 0 ? text.data : "");
-        if (events->wanted & classes)
+        if (classes == 0)
+            capture->command_name = text;
+        else if (events->wanted & classes)
             events->emit(events, x, classes, name[0] ? name : NULL, parcel->db, parcel->key);
     }
 }
@@ -325,7 +329,7 @@ static bool put_step(const struct step *step)
         gf_record_key(step->worker, &hold->txn.terms.joint.staged, place.db, place.key,
                       place.now_ms);
     late_key_treat(step, parcel.key, true, gf_late_keys_after);
-    events_emit(step, &parcel, &x);
+    events_emit(step, &parcel, &x, &capture);
     gf_capture_end(&capture);
     arrival_reap(&cause, &parcel);
     gf_undo_after(step->undo);

@@ -63,7 +63,8 @@ static void sink_did(struct gf_event_sink *sink, struct gf_exec *x, const struct
 static void change_note(struct gf_capture *capture, const struct gf_event *event)
 {
     const struct gf_command *command = event->x->command;
-    struct gf_bytes name = gf_bytes_of(event->name ?: command ? command->name : "change");
+    const char *text = event->name ?: command ? command->name : NULL;
+    struct gf_bytes name = text ? gf_bytes_of(text) : capture->command_name;
     struct gf_buf *changes = &capture->changes;
     const struct change_head head = {.class = event->classes & LETTER_CLASSES,
                                      .key_size = event->key.size,
@@ -121,6 +122,7 @@ void gf_capture_init(struct gf_capture *capture, const struct gf_edit_cause *cau
     capture->next = hints->captures;
     capture->cause = *cause;
     capture->x = x;
+    capture->command_name = GF_BYTES("change");
     capture->changes = capture->said = (struct gf_buf){0};
     capture->site = (struct gf_site_writes){0};
     capture->is_flush = false;

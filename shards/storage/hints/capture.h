@@ -14,9 +14,10 @@
 struct gf_capture {
     struct gf_capture *next;
     struct gf_edit_cause cause;
-    const struct gf_exec *x; /* whose events count; its `command` may be NULL */
-    struct gf_buf changes;   /* as capture.c lays them out */
-    struct gf_buf said;      /* GF_EXEC_DID of the next change, in RESP */
+    const struct gf_exec *x;      /* whose events count; its `command` may be NULL */
+    struct gf_bytes command_name; /* if `x` has no command, because that ran on another node */
+    struct gf_buf changes;        /* as capture.c lays them out */
+    struct gf_buf said;           /* GF_EXEC_DID of the next change, in RESP */
     struct gf_site_writes site;
     bool has_stamped; /* after the end: it has written a hint for the site */
     bool is_flush;
