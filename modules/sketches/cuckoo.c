@@ -73,7 +73,8 @@ uint64_t gf_cuckoo_count(const struct gf_cuckoo *cuckoo, uint64_t hash)
 /* Into a free slot of the layers below `end`. */
 static struct gf_cuckoo_trace mark_put(struct gf_cuckoo *cuckoo, struct mark mark, uint32_t end)
 {
-    for (uint8_t layer = 0; layer < end; layer++) {
+    GF_ASSERT(end <= UINT8_MAX);
+    for (uint8_t layer = 0; layer < (uint8_t)end; layer++) {
         uint32_t slot = slot_find(cuckoo, layer, mark, 0);
 
         if (slot == NO_SLOT)

@@ -84,7 +84,9 @@ Test(series, tallies_agree_with_an_array)
         }
         gf_series_reader_init(&reader, series, NULL, 0, NULL);
         gf_series_tally(&reader, period, false, &tally);
-        cr_assert(memcmp(&tally, &expected, sizeof(tally)) == 0);
+        cr_assert(tally.count == expected.count && tally.nan_count == 0 &&
+                  tally.sum == expected.sum && tally.min == expected.min &&
+                  tally.max == expected.max);
         if (round % 1500 != 0)
             continue;
         cr_assert_eq(gf_series_remove(series, period, NULL), expected.count);

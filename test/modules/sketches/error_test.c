@@ -104,7 +104,7 @@ Test(sketch_error, cuckoo_filter_forgets_nothing_and_errs_by_its_layers)
 
     numbers_count_from(ITEMS);
     send("CF.MEXISTS", "k", 0, ITEMS / 4, NULL);
-    cr_expect_lt(ones_among(ITEMS / 4), ITEMS / 4 * layers * 2 * 2 / 255);
+    cr_expect_lt(ones_among(ITEMS / 4), ITEMS / 4.0 * layers * 2 * 2 / 255);
 
     for (uint32_t i = ITEMS / 4; i < ITEMS; i++) {
         char text[GF_I64_TEXT_MAX];
