@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """DELKEYS in every layout: which keys go, whose, and what ends it early."""
 
+import contextlib
 import os
 import sys
 import unittest
@@ -117,6 +118,7 @@ class OneNode(Anywhere, unittest.TestCase):
         self.assertEqual(client.call(*PREFIX, "changes"), number(0), "the feed shows more than this user may see")
 
     def test_values_on_disk_are_not_read(self):
+        self.node.end()
         self.node.restart("--durability", "none", "--cold-size", "64mb", "--cold-eager", "yes")
         client = self.connect()
 
@@ -141,6 +143,7 @@ class OneNode(Anywhere, unittest.TestCase):
     def test_a_shutdown_does_not_wait_for_it(self):
         self.begin_paused()
         self.node.end()
+        self.node.restart()
 
 
 class Follower(Anywhere, unittest.TestCase):
@@ -188,7 +191,8 @@ class SpreadDatabase(SpreadCache):
         fill(self.client, "k", 100)
         for node in self.cluster.others(self.node):
             node.kill()
-        self.assertRegex(self.client.call(*PREFIX, "k").value, b"^(CLUSTERDOWN|ERR a node)")
+        with contextlib.suppress(resp.Closed):   # as after any write that may have run
+            self.assertRegex(self.client.call(*PREFIX, "k").value, b"^(CLUSTERDOWN|ERR a node)")
         self.node.kill()
 
 

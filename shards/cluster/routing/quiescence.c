@@ -37,7 +37,8 @@ static bool has_write_request(const struct gf_conn *conn)
     return false;
 }
 
-/* Jobs and session commands pin their connection. A closed one has let go of its EXEC. */
+/* Jobs and session commands pin their connection. A closed one has let go of its EXEC.
+ * DELKEYS only waits: its writes come by another connection. */
 static bool is_writing(const struct gf_conn *conn)
 {
     const struct gf_command *last = conn->session.last_command;
@@ -49,7 +50,7 @@ static bool is_writing(const struct gf_conn *conn)
     if (conn->waiter)
         return may_write(conn->waiter->command) &&
                (atomic_load(&conn->waiter->ticket) & (GF_TICKET_SPENT | GF_TICKET_ALL_KEYS));
-    return conn->pins > 0 && conn->held && !conn->paused &&
+    return conn->pins > 0 && conn->held && !conn->paused && !conn->in_waitaof &&
            (may_write(last) ||
             (last && gf_command_is_exec(last) && conn->state > GF_CONN_DRAINING));
 }
