@@ -13,6 +13,7 @@ from spread_nodes import Spread                                         # noqa: 
 from support import resp                                                # noqa: E402
 from support.fixture import affordable, eventually, run, start_server   # noqa: E402
 from support.resp import OK, number, plain                              # noqa: E402
+from support.server import free_port                                    # noqa: E402
 
 COUNT = affordable(5000)
 PREFIX = "DELKEYS", "PREFIX"
@@ -134,11 +135,16 @@ class OneNode(Anywhere, unittest.TestCase):
         def clients_count():
             return len(plain(self.client.call("CLIENT", "LIST")).splitlines())
 
-        self.begin_paused()
-        self.assertEqual(self.client.pipeline([("CLIENT", "KILL", "TYPE", "normal"), ("CLIENT", "UNPAUSE")]),
-                         [number(1), OK])
+        deleter = self.begin_paused()
+        size = self.client.call("DBSIZE")
+        deleter.close()
         self.assertTrue(eventually(lambda: clients_count() == 1, 30))
-        self.assertGreater(plain(self.client.call("DBSIZE")), 0)
+        self.assertEqual(self.client.pipeline([("CLIENT", "UNPAUSE"), ("DEL", "none"), ("DBSIZE",)])[2], size)
+
+    def test_it_ends_when_the_server_becomes_a_replica(self):
+        deleter = self.begin_paused()
+        self.assertEqual(self.client.pipeline([("REPLICAOF", "127.0.0.1", free_port()), ("CLIENT", "UNPAUSE")]), [OK, OK])
+        self.assertRegex(deleter.read().value, b"^READONLY .* has removed")
 
     def test_a_shutdown_does_not_wait_for_it(self):
         self.begin_paused()

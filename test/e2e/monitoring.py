@@ -326,6 +326,8 @@ class AllNodes(unittest.TestCase):
         self.check_rights(asked)
         client = self.enterContext(asked.client(LIMIT_S))
         other.call("CONFIG", "SET", "slowlog-log-slower-than", 0)
+        self.assertTrue(eventually(lambda: other.call("ECHO", "adopted") and
+                                   any(b"adopted" in entry[3] for entry in plain(other.call("SLOWLOG", "GET"))), 30))
         ask(self.enterContext(other.client(LIMIT_S)), [("COMMAND", "INFO", *["x" * 200] * 40)] * 100)
         logs = each(client, "SLOWLOG", "GET", 128)
         self.assertEqual({node: sum(entry[3][0] == b"COMMAND" for entry in log) for node, log in logs.items()},

@@ -10,8 +10,8 @@
  *             count += await UNLINK(each of keys)
  *     } while (cursor != 0)
  *
- * Failure: the first error ends it, and so does a client that leaves. What is deleted stays so, and
- * the error says how many keys that were.
+ * Failure: the first error ends it, and so do a client that leaves and REPLICAOF. What is deleted
+ * stays so, and the error says how many keys that were.
  *
  * On close: the answer waits until the server's own connection has ended.
  */
@@ -23,14 +23,17 @@
 #include "shards/execution/dispatch/fanout_command.h"
 #include "shards/execution/dispatch/session.h"
 #include "shards/services/outbound/self_client.h"
+#include "shards/worker.h"
 
 #define SCAN_COUNT 128u           /* keys of one step, for which other clients wait */
 #define BATCH_COUNT 64u           /* deletions that share a wait for the disk, at least */
 #define TEXT_SIZE_MAX (64u << 10) /* of a pattern, which is copied for each step */
+#define WATCH_NS 20000000u        /* between two looks at a deletion that CLIENT PAUSE may hold */
 
 struct deletion {
     struct gf_fanout_command fanout; /* first */
     struct gf_self_client client;
+    struct gf_timer watch;
     struct gf_buf pattern;
     uint64_t cursor;
     bool has_seen_all;
@@ -110,10 +113,30 @@ static bool is_complete(const struct deletion *deletion)
     return deletion->has_seen_all && deletion->commands_count == 0;
 }
 
+/* The server's own connection may write to a replica, so nobody else would stop it. */
+static void deletion_check(struct deletion *deletion)
+{
+    if (gf_fanout_command_is_deserted(&deletion->fanout))
+        deletion_fail(deletion, GF_BYTES("ERR the client has left"));
+    else if (deletion->fanout.worker->settings.replicaof[0])
+        deletion_fail(deletion, GF_BYTES("READONLY the server has become a replica"));
+}
+
+static void watch_fired(struct gf_timer *timer)
+{
+    struct deletion *deletion = gf_container(timer, struct deletion, watch);
+
+    deletion_check(deletion);
+    if (deletion->error.size > 0)
+        gf_self_client_hang_up(&deletion->client);
+    else
+        gf_timer_start(deletion->fanout.worker->core, timer, WATCH_NS);
+}
+
 static void deletion_advance(struct deletion *deletion)
 {
-    if (gf_fanout_command_is_deserted(&deletion->fanout) && !is_complete(deletion))
-        deletion_fail(deletion, GF_BYTES("ERR the client has left"));
+    if (!is_complete(deletion))
+        deletion_check(deletion);
     if (deletion->error.size > 0 || is_complete(deletion))
         gf_self_client_hang_up(&deletion->client);
     else if (deletion->has_seen_all || deletion->commands_count >= BATCH_COUNT)
@@ -154,6 +177,7 @@ static void deletion_deinit(struct gf_fanout_command *fanout)
 {
     struct deletion *deletion = gf_container(fanout, struct deletion, fanout);
 
+    gf_timer_stop(fanout->worker->core, &deletion->watch);
     gf_buf_deinit(&deletion->pattern);
     gf_buf_deinit(&deletion->commands);
     gf_buf_deinit(&deletion->error);
@@ -190,6 +214,8 @@ static void deletion_start(struct gf_exec *x, struct gf_bytes text, bool is_pref
     gf_self_client_open(&deletion->client, fanout->worker, client_pumped);
     deletion->client.bridge.conn->session.db = fanout->conn->session.db;
     scan_submit(deletion);
+    deletion->watch.fired = watch_fired;
+    gf_timer_start(fanout->worker->core, &deletion->watch, WATCH_NS);
 }
 
 /* An empty prefix is what a missing variable leaves, and would delete all keys. */

@@ -112,6 +112,7 @@ static const struct gf_novelty novelties[] = {
     {.name = "sexpireat", .version = 4},
     {.name = "spexpireat", .version = 4},
     {.name = "spersist", .version = 4},
+    {.name = "cluster|each", .version = 4}, /* an older follower passes HOTKEYS to its leader */
     {0},
 };
 
