@@ -71,6 +71,7 @@ gf_server_bench(bench_structures   120 structures)
 gf_server_bench(bench_passages     120 passages)
 gf_server_bench(bench_series       120 series)
 gf_server_bench(bench_jobs         120 jobs)
+gf_server_bench(bench_delkeys      120 delkeys --load $<TARGET_FILE:load>)
 gf_server_bench(bench_hit_ratio_1  300 hit_ratio --cores 1)
 gf_server_bench(bench_hit_ratio_2  300 hit_ratio --cores 2)
 
