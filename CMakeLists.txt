@@ -151,10 +151,12 @@ set(GF_MODULE_HEADERS
   core/list.h modules/calls.h
 )
 # For C++, each installed header is put between these. g++ knows compound literals and flexible arrays,
-# but warns of them, and of fields that are left zero.
+# but warns of them, of named fields, and of those that are left zero.
 set(cxx_begin [[
 #ifdef __cplusplus
 #pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wpragmas"
+#pragma GCC diagnostic ignored "-Wc++20-extensions"
 #pragma GCC diagnostic ignored "-Wmissing-field-initializers"
 #pragma GCC diagnostic ignored "-Wpedantic"
 extern "C" {

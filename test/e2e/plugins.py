@@ -170,7 +170,7 @@ class Loaded(ServerCase):
 
     def test_it_is_listed(self):
         reply = plain(self.client.call("MODULE", "LIST"))
-        self.assertEqual(reply[:-3], [[b"name", b"tally", b"ver", 1, b"path", TALLY.encode(), b"args", []]])
+        self.assertEqual(reply[:-4], [[b"name", b"tally", b"ver", 1, b"path", TALLY.encode(), b"args", []]])
         self.assertEqual(plain(self.client.call("COMMAND", "GETKEYS", "TALLY.GET", "k", "n")), [b"k"])
         self.assertEqual(plain(self.client.call("HELLO", "2"))[-1], reply)
         self.assertIn(b"module:name=tally,", self.client.call("INFO", "modules").value)

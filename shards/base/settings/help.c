@@ -20,8 +20,8 @@ static const char usage[] =
 static const char variables[] =
     "\nEvery option can also be set by a variable: GOFISH_MAXMEMORY=1gb.\n";
 static const char *const main_options[] = {
-    "port",  "bind",  "requirepass", "tls-port",         "http-port", "dir",   "durability",
-    "cores", "cache", "maxmemory",   "maxmemory-policy", "cold-size", "peers", "join",
+    "port",  "bind",  "requirepass", "tls-port",  "http-port", "dir",  "durability",
+    "cores", "cache", "maxmemory",   "cold-size", "peers",     "join",
 };
 
 /* Appends words as indented lines. */
