@@ -614,8 +614,9 @@ class Clusters(BrowserCase):
         self.assertTrue(eventually(lambda: ask(client, [("READONLY",), ("GET", key), ("GET", key), ("GET", "other")])
                                    and self.text("#hot .pages"), 30))
         self.sees("#hot tbody tr", f"{key} {other.name} 67%")
-        ask(client, [("CONFIG", "SET", "slowlog-log-slower-than", 0), ("ECHO", MARKUP),
-                     ("CONFIG", "SET", "slowlog-log-slower-than", -1)])
+        ask(client, [("CONFIG", "SET", "slowlog-log-slower-than", 0)])
+        self.assertTrue(eventually(lambda: "onerror" in repr(client.pipeline([("ECHO", MARKUP), ("SLOWLOG", "GET")])[1]), 30))
+        ask(client, [("CONFIG", "SET", "slowlog-log-slower-than", -1)])
         self.click("nav", "Slow log")
         self.assertTrue(eventually(lambda: other.name in self.rows("#slow-list").get(f"ECHO {MARKUP}", []), 30))
         other.kill()

@@ -6,6 +6,7 @@ import contextlib
 import os
 import pathlib
 import random
+import re
 import resource
 import select
 import shutil
@@ -47,6 +48,8 @@ HARMLESS = {
     "site._amend": "1 1 0 127.0.0.1 {port} PREFIX never",
     "msetex": "1 text 1",   # a drawn count rarely fits, and a request without keys meets no node's limit
 }
+
+WRONG_TS_WORDS = re.compile(rb"ERR TSDB: (Unknown|Couldn't parse|invalid|.* must be)")
 
 
 class Attempt(NamedTuple):
@@ -150,6 +153,8 @@ class States:
             told = self.receive(self.send())
             self.assert_answered(told)
             self.attempts = [it for it, text in told if b"denyoom" in it.flags and not is_refused(text, b"OOM")]
+        # In a spread cluster, a script's TS command reads its words before it asks the key's node, which may be full.
+        told = [(it, text) for it, text in told if it.form != "script" or not WRONG_TS_WORDS.search(text)]
         self.assert_refused(told, b"OOM", lambda it: b"denyoom" in it.flags)
 
     def test_following_a_redis(self):

@@ -170,8 +170,10 @@ class Notifications(PubSubCase):
     def test_the_channels_of_subkeys(self):
         """As Redis 8.8 has them."""
         client, hear = self.listen("KSTIVh")
-        client.pipeline([("SADD", "s", "a"), ("HSET", "h", "a", 1, "b,", 2), ("HSET", "h\n", "", 1)])
-        self.assertEqual([hear() for _ in range(10)], [
+        client.pipeline([("SADD", "s", "a"), ("HSET", "h", "a", 1, "b,", 2)])
+        heard = [hear() for _ in range(6)]
+        client.call("HSET", "h\n", "", 1)   # events of different nodes have no order
+        self.assertEqual(heard + [hear() for _ in range(4)], [
             "__keyspace@0__:h hset", "__subkeyspace@0__:h hset|1:a,2:b,", "__subkeyevent@0__:hset 1:h|1:a,2:b,",
             "__subkeyspaceitem@0__:h\na hset", "__subkeyspaceitem@0__:h\nb, hset", "__subkeyspaceevent@0__:hset|h 1:a,2:b,",
             "__keyspace@0__:h\n hset", "__subkeyspace@0__:h\n hset|0:", "__subkeyevent@0__:hset 2:h\n|0:",
