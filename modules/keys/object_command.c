@@ -1,7 +1,7 @@
 /* Commands that look at how a key is stored: OBJECT, MEMORY USAGE.
  *
- * None of them counts as an access of the key, or reads its value from disk. A missing key is null
- * for all of them.
+ * None of them counts as an access of the key, and only OBJECT ENCODING reads its value from disk.
+ * A missing key is null for all of them.
  */
 #include "core/assert.h"
 #include "modules/command/command.h"
@@ -32,7 +32,9 @@ static const struct gf_object *object_read(struct gf_exec *x, struct gf_place *r
         return NULL;
 
     const struct gf_object *object =
-        gf_keyspace_peek_key(place.keyspace, place.hash, place.key, x->now_ms);
+        x->command->more_flags & GF_NEEDS_NO_VALUE
+            ? gf_keyspace_peek_key(place.keyspace, place.hash, place.key, x->now_ms)
+            : gf_keyspace_peek(place.keyspace, place.hash, place.key, x->now_ms);
 
     gf_exec_count_lookup(x, object != NULL); /* no keymiss of it, as in Redis */
     if (object == NULL)
@@ -41,17 +43,12 @@ static const struct gf_object *object_read(struct gf_exec *x, struct gf_place *r
     return object;
 }
 
-/* A loaded module must not see a stub. In Redis, the values of all modules are "raw". */
 static void object_encoding(struct gf_exec *x)
 {
     struct gf_place place;
     const struct gf_object *object = object_read(x, &place);
 
-    if (object == NULL)
-        return;
-    if (gf_object_is_stub(object) && gf_type_is_plugin(gf_object_type(object)))
-        gf_reply_bulk_text(x->reply, "raw");
-    else
+    if (object != NULL)
         gf_reply_bulk_text(x->reply, gf_place_type(&place, object)->encoding_name(object));
 }
 
@@ -135,7 +132,6 @@ static void memory_usage(struct gf_exec *x)
 static const struct gf_command object_subcommands[] = {
     {
         .name = "ENCODING", .run = object_encoding, .flags = GF_READ | GF_NO_TOUCH, .arity = 3,
-        .more_flags = GF_NEEDS_NO_VALUE,
         .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RO,
         .since = "2.2.3", .group = "generic", .complexity = "O(1)",
         .summary = "How a value is represented in memory.",

@@ -4,9 +4,7 @@
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "modules/keyspace/dump.h"
-#include "modules/keyspace/stub.h"
 #include "modules/lists/lists_pieces.h"
-#include "modules/lists/lists_stub.h"
 
 /* A saved list is its encoding's number, how many elements there are, and the elements. */
 
@@ -14,17 +12,9 @@ static const char *list_encoding_name(const struct gf_object *object)
 {
     bool quick = gf_object_encoding(object) == GF_LIST_QUICKLIST;
 
-    if (gf_object_is_structure(object))
+    if (object->flags & GF_OBJECT_POINTER)
         quick = ((const struct gf_deque *)gf_object_pointer(object))->mark;
     return quick ? "quicklist" : "listpack";
-}
-
-void gf_list_note_encoding(struct gf_object *object)
-{
-    if (gf_object_is_structure(object))
-        object->encoding = ((const struct gf_deque *)gf_object_pointer(object))->mark
-                               ? GF_LIST_QUICKLIST
-                               : GF_LIST_LISTPACK;
 }
 
 static void list_free(void *value)

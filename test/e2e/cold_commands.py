@@ -77,7 +77,7 @@ class Ways:
         """All values are cold, and those of `probes` have left the write buffers."""
         def are_written():
             reads = self.figure("cold_reads")
-            ask(self.client, [("DEBUG", "DIGEST-VALUE", key) for key in probes])
+            ask(self.client, [("OBJECT", "ENCODING", key) for key in probes])
             return self.figure("cold_reads") - reads == len(probes)
 
         self.assertTrue(eventually(are_written, 60))
@@ -117,7 +117,7 @@ class Ways:
         self.compare([it for write in writes for it in (write, ("TYPE", write[1]))])
         self.await_disk(len(STRINGS) + len(DATA) + len(writes), ["text"])
         keys = [write[1] for write in (*DATA, *writes)]
-        self.compare([(*look.split(), key) for look in ("TYPE", "TTL", "OBJECT ENCODING", "OBJECT REFCOUNT") for key in keys])
+        self.compare([(*look.split(), key) for look in ("TYPE", "TTL", "OBJECT REFCOUNT") for key in keys])
         usage = dict(zip(keys, ask(self.client, [("MEMORY", "USAGE", key, "SAMPLES", 0) for key in keys])))
         sample = {key.decode(): parts for key, *parts in plain(self.client.call("MEMORY", "SAMPLE", 0, 1))}
         self.assertEqual((self.figure("cold_reads"), self.figure("cold_blocking_reads")), (self.reads, self.blocking_reads))

@@ -245,7 +245,7 @@ static void guest_leave(const struct gf_cold_read *guest, struct gf_cold_key key
     if (!object || !gf_cold_record_of(cold, keyspace, object, &now))
         return;
     if (gf_bytes_equal(now.payload, guest->record.payload)) {
-        if (gf_cold_make_stub(keyspace, key.hash, object, guest->place))
+        if (gf_stub_make(keyspace, key.hash, object, guest->place))
             gf_cold_file_revive(&cold->file, guest->place);
     } else if (cold->worker->settings.cold_eager) {
         (void)gf_cold_send_out(cold, keyspace, key.hash, object);

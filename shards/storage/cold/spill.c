@@ -13,7 +13,6 @@
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/type.h"
 #include "modules/keyspace/uses.h"
-#include "modules/lists/lists_stub.h"
 #include "shards/server.h"
 #include "shards/storage/cold/offer.h"
 #include "shards/storage/cold/state.h"
@@ -127,14 +126,6 @@ static uint32_t large_send_out(struct gf_cold *cold, struct gf_keyspace *keyspac
     return (uint32_t)size;
 }
 
-bool gf_cold_make_stub(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *object,
-                       uint64_t place)
-{
-    if (gf_object_type(object) == GF_TYPE_LIST)
-        gf_list_note_encoding(object);
-    return gf_stub_make(keyspace, hash, object, place);
-}
-
 uint32_t gf_cold_send_out(struct gf_cold *cold, struct gf_keyspace *keyspace, uint64_t hash,
                           struct gf_object *object)
 {
@@ -146,7 +137,7 @@ uint32_t gf_cold_send_out(struct gf_cold *cold, struct gf_keyspace *keyspace, ui
     if (!gf_cold_record_of(cold, keyspace, object, &record))
         return large_send_out(cold, keyspace, hash, object);
     place = gf_cold_file_append(&cold->file, record);
-    if (!gf_cold_make_stub(keyspace, hash, object, place)) {
+    if (!gf_stub_make(keyspace, hash, object, place)) {
         cold->file.store.release(&cold->file.store, place);
         return 0;
     }

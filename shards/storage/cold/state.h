@@ -185,10 +185,6 @@ enum gf_spill gf_cold_file_state(struct gf_cold *cold);
 bool gf_cold_record_of(struct gf_cold *cold, const struct gf_keyspace *keyspace,
                        const struct gf_object *object, struct gf_cold_record *ret_record);
 
-/* gf_cold_make_stub - gf_stub_make, for a value of any type. */
-bool gf_cold_make_stub(struct gf_keyspace *keyspace, uint64_t hash, struct gf_object *object,
-                       uint64_t place);
-
 /* gf_cold_send_out - of a key that no command uses. Returns its bytes; 0: it stays. */
 uint32_t gf_cold_send_out(struct gf_cold *cold, struct gf_keyspace *keyspace, uint64_t hash,
                           struct gf_object *object);
