@@ -250,13 +250,13 @@ class PageSize(unittest.TestCase):
         self.assertEqual(os.listdir(server.directory), ["stderr"])
 
 
-@unittest.skipIf([int(it) for it in re.findall(r"\d+", os.uname().release)[:2]] < [6, 14], "rings count since Linux 6.14")
 class LockedMemory(unittest.TestCase):
+    LIMITED = "setpriv --bounding-set -ipc_lock " * (os.geteuid() == 0) + "prlimit"   # root has no such limit
+    MAKES_RING = "import ctypes; exit(ctypes.CDLL(None).syscall(425, 4096, ctypes.create_string_buffer(120)) < 0)"   # io_uring_setup
+
     def start(self, size, *options, **named):
-        """Root has no such limit, unless it gives up a capability."""
         wrapper = Path(self.enterContext(tempfile.TemporaryDirectory()), "gofish")
-        drop = "setpriv --bounding-set -ipc_lock" * (os.geteuid() == 0)
-        wrapper.write_text(f'#!/bin/sh\nexec {drop} prlimit --memlock={size} "{binary()}" "$@"\n')
+        wrapper.write_text(f'#!/bin/sh\nexec {self.LIMITED} --memlock={size} "{binary()}" "$@"\n')
         wrapper.chmod(0o700)
         server = Server(str(wrapper), *options, cores=2, **named)
         self.addCleanup(server.discard)
@@ -266,6 +266,8 @@ class LockedMemory(unittest.TestCase):
         with start_server() as server, server.client() as client:
             if b"multiplexing_api:io_uring" not in client.call("INFO", "server").value:
                 self.skipTest("no io_uring")
+        if subprocess.run([*self.LIMITED.split(), "--memlock=0", sys.executable, "-c", self.MAKES_RING]).returncode == 0:
+            self.skipTest("this kernel does not count rings as locked memory")
 
     def test_cores_whose_ring_does_not_fit_use_epoll(self):
         keys = [f"key{index}" for index in range(20)]

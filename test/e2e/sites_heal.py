@@ -106,7 +106,7 @@ class DeadSite(SitesCase):
             write(east, f"DEL s:a; SET s:b {turn}")
             flood(east, 2000)
             self.assertGreater(hints(east, "dropped"), 0)
-            self.assertLess(hints(east, "bytes"), 100000)
+            self.assertTrue(eventually(lambda: hints(east, "bytes") < 100000, 30))   # expiries do not wait
             west.start()
             heal(east, west)
             self.assertEqual(west.ask("MGET", "s:a", "s:b"), [None, b"%d" % turn])
