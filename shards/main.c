@@ -115,6 +115,8 @@ static void log_cold_files(const struct gf_server *server)
     const char *folder = gf_cold_folder(settings);
     struct statfs disk;
 
+    if (!folder && settings->cold_dir[0])
+        gf_log_line(GF_LOG_WARNING, "cold-dir: no value goes to disk without cold-size");
     if (!folder)
         return;
     gf_log_line(GF_LOG_NOTICE,

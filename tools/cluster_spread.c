@@ -172,9 +172,10 @@ static bool founders_print(const struct cluster *cluster)
         first = !first && node->is_founder && node->votes ? node : first;
     }
     if (!cluster->own->is_leased && 2 * voters < count)
-        printf("\nIf no node has a lease, start the voters that are down. If most have lost their\n"
-               "directories, run gofish-cluster recover on %s.\n",
-               first ? first->name : "one that has kept its own");
+        printf(
+            "\nIf no node gets a lease, start the voters that are down. If most have lost their\n"
+            "directories, run gofish-cluster recover on %s.\n",
+            first ? first->name : "one that has kept its own");
     if (voters < count && cluster->own->is_leased)
         printf(
             "\nOnly %d of the %d voters are there and vote. No node serves with fewer than %d.\n",
@@ -214,7 +215,10 @@ int spread_status(struct client *client, const struct spread_options *options)
         members += node->is_member && !node->is_down;
         keys += node->keys;
     }
-    if (cluster.own->is_leased)
+    if (!cluster.own->is_leased && cluster.version == 0)
+        printf("NO LEASE: %s has no map yet. A new cluster forms once all founders are up.\n\n",
+               cluster.own->name);
+    else if (cluster.own->is_leased)
         printf("%" PRId64 " nodes hold %" PRId64 " keys, by version %" PRId64
                " of the map, as %s sees it.\n\n",
                members, keys, cluster.version, cluster.own->name);

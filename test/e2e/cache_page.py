@@ -23,7 +23,7 @@ class Page(unittest.TestCase):
             self.assertAlmostEqual(hits[0] / (hits[0] + misses[0]), 0.5, delta=0.1)
             self.assertAlmostEqual(hits[1] / (hits[1] + misses[1]), 0.95, delta=0.02)
             self.assertEqual([count > 0 for count in evicted], [True, False])
-            for port in range(7001, 7004):
+            for port in range(7001, 7005):
                 with resp.Client(shell.ports[port], timeout=60) as client:
                     self.assertEqual(resp.plain(client.call("MGET", "page:1", "page:2:old", "user:1")), [None, None, b"d"])
                     self.assertEqual(info(client, "stats")["evicted_keys"], "0")

@@ -164,9 +164,7 @@ static int choose_as_member(const struct choice *choice)
         choice->identity->is_stored = false;
     }
     if (membership->is_spread && settings->join[0])
-        gf_log_line(GF_LOG_NOTICE,
-                    "join: this node has joined the cluster of %s; for another one it needs an "
-                    "empty directory, and its data is then LOST",
+        gf_log_line(GF_LOG_NOTICE, "join: this node has joined the cluster of %s, and stays in it",
                     stored);
     settings->partitions_is_chosen = settings->partitions == 0;
     overrule("partitions", &settings->partitions, membership->partitions);

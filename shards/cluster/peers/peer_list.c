@@ -9,7 +9,7 @@
 #include "shards/base/settings/settings.h"
 #include "shards/cluster/peers/host.h"
 
-static const char wrong_count[] = "a cluster has 3 or 5 nodes";
+static const char wrong_count[] = "a cluster has 3 or 5 nodes; more can --join a spread one";
 static const char wrong_name[] = "each node is written host:port, or [IPv6 address]:port";
 static const char wrong_range[] = "a range is written {0..2}";
 
