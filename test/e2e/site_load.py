@@ -81,7 +81,7 @@ class Writer(threading.Thread):
         plain = {it[1]: it[2] for it in requests if it[0] == "INCRBY" and it[1].startswith("s:plain:")}
         self.sent.update(plain)
         errors = [it.value for it in client.pipeline(requests) if it.is_error()]
-        self.errors.update(it for it in errors if not EXPECTED.match(it))
+        self.errors.update(it for it in errors if not EXPECTED.match(it) and not it.startswith(self.load.refusals))
         if not errors:
             self.acknowledged.update(plain)
             self.count += 1
@@ -97,8 +97,9 @@ class Writer(threading.Thread):
 class Load:
     """Two writers at each site, inside a `with` statement. The link needs ALLOW-RACES."""
 
-    def __init__(self, sites, seed, pause_s=0.01):
-        self.sites, self.pause_s = sites, pause_s
+    def __init__(self, sites, seed, pause_s=0.01, refusals=()):
+        """`refusals` begin the errors that are expected besides the usual ones."""
+        self.sites, self.pause_s, self.refusals = sites, pause_s, refusals
         self.ends = threading.Event()
         self.writers = [Writer(self, site, f"{seed}/{i}") for i, site in enumerate(2 * sites)]
 

@@ -14,6 +14,9 @@ def version_of(site):
     return words[words.index(b"version") + 1]
 
 
+OF_NEW_TYPES = (*(b"ERR unknown command '" + it for it in (b"AR", b"CF.", b"V")), b"ERR the cluster's version is too low")
+
+
 class Update(SitesCase):
     def update(self, site):
         for node in site.nodes:
@@ -26,7 +29,7 @@ class Update(SitesCase):
         sites = east, west = [self.enterContext(Site(layout, program=OLD)) for layout in ("node", "spread")]
         link(*sites, "ALLOW-RACES")
         east.ask("RPUSH", "s:jobs", "old")
-        with Load(sites, seed=1) as load:
+        with Load(sites, seed=1, refusals=OF_NEW_TYPES) as load:
             load.advance()
             self.update(east)
             load.advance()
