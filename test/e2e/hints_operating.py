@@ -109,6 +109,16 @@ class Figures(Case):
         self.wait(lambda: [figures(east.leader(), "site")[it] for it in ("lag_ms", "conflicts")] == ["0", "1"])
         self.assertEqual(samples(get(port))["gofish_hints_conflicts_total", 'destination="site"'], 1)
 
+    def test_a_failure_shows_while_a_script_holds_the_hints(self):
+        node = self.single()
+        self.send(node, "SET stuck string", "FEED.CREATE stuck", f"SET {KEYS[0]} v")
+        self.wait(lambda: "error" in figures(node))
+        script = ("local last = os.clock() + 0.3 while os.clock() < last do end "
+                  "return redis.call('INFO', 'hints')")
+        for other in KEYS[1:6]:
+            for keys in (other, KEYS[0]), (KEYS[0], other):
+                self.assertIn(b"failing=1", node.call("EVAL", script, 2, *keys).value)
+
     def test_names_are_escaped_and_kept_from_limited_users(self):
         node = self.single()
         self.pile_up(node)

@@ -96,10 +96,19 @@ static bool partition_search(struct gf_pickup *pickup, uint64_t *cursor)
     return true;
 }
 
+/* A round that could not reach the hints has tried nothing, so the last one's failure stands. */
+static void failure_keep(struct gf_courier *courier)
+{
+    if (courier->number != 0 && courier->last_error[0] &&
+        courier->worker->hints->figures[courier->index].keys_count > 0)
+        (void)gf_courier_fail(courier, "%s", courier->last_error);
+}
+
 enum gf_courier_load gf_pickup_fill(struct gf_pickup *pickup)
 {
     const struct gf_worker *worker = pickup->courier->worker;
     bool is_behind = false;
+    bool is_any_away = false;
 
     if (!pickup->cursors)
         pickup->cursors = gf_alloc_zero(GF_MEMORY_OTHER, worker->owned_count * sizeof(uint64_t));
@@ -109,9 +118,12 @@ enum gf_courier_load gf_pickup_fill(struct gf_pickup *pickup)
     for (uint32_t i = 0; i < worker->owned_count && gf_pickup_has_room(pickup); i++) {
         pickup->place = pickup->place + 1 < worker->owned_count ? pickup->place + 1 : 0;
         pickup->partition = worker->owned[pickup->place];
+        is_any_away |= gf_locks_is_away(&worker->locks, pickup->partition);
         if (!pickup->passes_over || !pickup->passes_over(pickup))
             is_behind |= partition_search(pickup, &pickup->cursors[pickup->place]);
     }
+    if (pickup->keys_count == 0 && is_any_away)
+        failure_keep(pickup->courier);
     if (pickup->keys_count == 0)
         return GF_COURIER_IDLE;
     return is_behind || !gf_pickup_has_room(pickup) ? GF_COURIER_BEHIND : GF_COURIER_BUSY;
