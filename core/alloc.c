@@ -23,6 +23,7 @@
 
 #include <stdbool.h>
 #include <string.h>
+#include <sys/prctl.h>
 
 #ifdef GF_SYSTEM_ALLOC
 #include <malloc.h>
@@ -215,6 +216,10 @@ void gf_memory_start(void)
 #endif
     mi_option_set_default(OPTION_DELAY, GF_MEMORY_KEPT_MS);
     delay.ms = mi_option_get(OPTION_DELAY);
+    /* With pages of 16 or 64 KiB, a huge one has 32 or 512 MiB. No chunk is that large, and the
+     * kernel would put one behind the first small block of each thread. */
+    if (gf_system_page_size() > GF_PAGE_SIZE)
+        (void)prctl(PR_SET_THP_DISABLE, 1ul, 0ul, 0ul, 0ul); /* a wish */
 }
 
 #endif

@@ -243,6 +243,9 @@ class PageSize(unittest.TestCase):
         for kib in 16, 64:
             self.check_cache(self.start(kib, *self.CACHE, cores=2))
 
+    def test_huge_pages_that_are_larger_than_a_chunk_are_off(self):
+        self.assertIn("THP_enabled:\t0", Path(f"/proc/{self.start(16).pid}/status").read_text())
+
     def test_pages_over_64_kib_are_refused(self):
         server = self.start(256, ready=False)
         self.assertEqual(server.wait_exit(), 1)
