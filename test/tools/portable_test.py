@@ -67,7 +67,7 @@ def debian(name, release, *options):
 
 def extracted(release, arch, packages):
     """A tree of only these packages and what they depend on."""
-    return debian(f"{release}-{arch}-{packages.split(',')[0]}", release, "--variant=extract",
+    return debian(f"{release}-{arch}-{re.split('[,/]', packages)[0]}", release, "--variant=extract",
                   f"--architectures={arch}", f"--include={packages}")
 
 
@@ -274,7 +274,7 @@ class Kernels(Case):
         self.assertTrue("\nall checks passed" in output)
 
     def test_linux_5_10(self):
-        [kernel] = extracted("11", "amd64", "linux-image-cloud-amd64").glob("boot/vmlinuz-5.10.*")
+        [kernel] = extracted("11", "amd64", "linux-image-cloud-amd64/bullseye").glob("boot/vmlinuz-5.10.*")
         self.boot("amd64", kernel, "PAGE_KIB=4 DRIVER=epoll")
 
     def test_arm64_with_pages_of_16_kib(self):
