@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from support.fixture import ServerCase, binary, eventually, run       # noqa: E402
 from support.resp import OK, bulk, error, number, plain               # noqa: E402
-from support.server import ROOT, Server                               # noqa: E402
+from support.server import COLD, ROOT, Server                         # noqa: E402
 
 FOLDER = tempfile.mkdtemp(prefix="gofish-module-")
 TALLY = os.path.join(FOLDER, "tally.so")
@@ -148,7 +148,8 @@ class Loaded(ServerCase):
             self.client.call("TALLY.ADD", "t", f"name {index}", index)
         self.assertEqual(plain(self.client.call("TYPE", "t")), b"tally")
         self.check(bulk("sorted-array"), "OBJECT", "ENCODING", "t")
-        self.assertGreater(self.client.call("MEMORY", "USAGE", "t").value, 20 * 64)
+        entry_size = len("name 0") if COLD else 64   # a cold value counts with its bytes on disk
+        self.assertGreater(self.client.call("MEMORY", "USAGE", "t").value, 20 * entry_size)
         self.check(number(1), "COPY", "t", "{other}t")
         self.check(number(1), "TALLY.ADD", "{other}t", "more", 1)
         self.assertEqual(len(plain(self.client.call("TALLY.ALL", "t"))), 40)
