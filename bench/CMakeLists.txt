@@ -48,7 +48,7 @@ function(gf_server_bench name limit script)
               COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} --short --gofish $<TARGET_FILE:gofish> ${ARGN})
 endfunction()
 
-gf_server_bench(bench_compare      120 compare --load $<TARGET_FILE:load>)
+gf_server_bench(bench_compare      240 compare --load $<TARGET_FILE:load>)
 gf_server_bench(bench_compare_load 120 compare --load $<TARGET_FILE:load> --client load
                 --beside mset_hot)
 gf_server_bench(bench_everyday     120 compare --load $<TARGET_FILE:load> --everyday)

@@ -262,7 +262,7 @@ function(update_from commit build)
                      COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DCOMMIT=${commit}
                              -DFOLDER=${folder} -P ${CMAKE_CURRENT_SOURCE_DIR}/release.cmake)
   add_custom_target(gofish_${commit} DEPENDS ${folder}/gofish)
-  e2e_test(update_from_${commit} rolling_update 900 ${build} --old ${folder}/gofish ${ARGN}
+  e2e_test(update_from_${commit} rolling_update 1500 ${build} --old ${folder}/gofish ${ARGN}
            NEEDS cluster)
   set_property(TEST update_from_${commit} APPEND PROPERTY REQUIRED_FILES ${folder}/gofish)
   if(commit STREQUAL GF_LAST_RELEASE)

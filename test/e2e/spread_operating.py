@@ -512,7 +512,7 @@ class BadInput(Case):
             node.kill()
         other = self.settled(secret=True)
         cluster[3].start("--peers", "", "--join", other[0].name)
-        cluster[3].wait_log("needs an empty directory")
+        cluster[3].wait_log("belongs to another cluster; empty this directory")
         cluster[3].wait_log("gives no lease")
         self.check_tool(0, "3 nodes", other[0])
 

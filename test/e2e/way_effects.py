@@ -8,6 +8,7 @@ from typing import Callable, NamedTuple
 
 from support.fixture import eventually
 from support.resp import plain
+from way_requests import has_begun_again
 
 TAG = re.compile(r"\{t\d{4}\}")
 LONG_NUMBER = re.compile(r"\d{13,16}")
@@ -103,7 +104,7 @@ def _leftovers(layout, calls):
                      for key, count, digest in zip(keys, counts, digests)}}
 
 
-def effects(layout, run, numbered, entries_count=0):
+def effects(layout, run, numbered, entries_count=0, tries_left=4):
     """For each example a dictionary of what it did, and the growth of the counters by all of them."""
     session = run.session
     # The port of a core answers MOVED for keys of another node.
@@ -113,16 +114,17 @@ def effects(layout, run, numbered, entries_count=0):
         if session.is_observed:
             subscriber.call("PSUBSCRIBE", "__keyspace@*__:{t*")
         calls = layout.prepare(numbered, run.is_apart, homes)
-        if session.is_observed:   # the feed's own commands are counted, too
-            replies, counters = run.way(client, calls), collections.Counter()
-        else:
-            before = layout.counters()
-            replies = run.way(client, calls)
-            counters = layout.counters() - before
+        before = layout.counters()
+        replies = run.way(client, calls)
+        counters = layout.counters() - before
         by_key = _leftovers(layout, calls)
         if session.is_observed:
             by_key["events"] = _events(layout, subscriber)
             by_key["feed"] = _entries(layout, by_key["data"], by_key["events"], entries_count)
+    if tries_left and has_begun_again(calls, counters):
+        return effects(layout, run, numbered, entries_count, tries_left - 1)
+    if session.is_observed:   # the feed's own commands are counted, too
+        counters = collections.Counter()
     return [{"reply": _comparable(call.example, reply),
              **{aspect: [values[key] for key in call.keys] for aspect, values in by_key.items()}}
             for call, reply in zip(calls, replies)], counters

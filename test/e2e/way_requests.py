@@ -39,7 +39,8 @@ def _eval(bundle, declares):
             words.append(word)
             places.append(f"{name}[{len(words)}]")
         texts.append(f"redis.pcall({','.join(places)})")
-    return "EVAL", f"return {{{','.join(texts)}}}", len(keys), *keys, *arguments
+    mark = "" if declares else "redis.call('ECHO', '') "   # for has_begun_again
+    return "EVAL", f"{mark}return {{{','.join(texts)}}}", len(keys), *keys, *arguments
 
 
 def script(client, calls, declares=True):
@@ -48,6 +49,11 @@ def script(client, calls, declares=True):
 
 def undeclared_script(client, calls):
     return script(client, calls, declares=False)
+
+
+def has_begun_again(calls, counters):
+    """As a script does whose undeclared key is not locked in time. Then its reads count twice (docs/scripts.md)."""
+    return counters["cmdstat_echo calls"] > len(_bundles(calls))
 
 
 SINGLE = (alone, pipelined)
