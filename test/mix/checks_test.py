@@ -17,8 +17,8 @@ from plan import Plan                            # noqa: E402
 from run import Run                              # noqa: E402
 
 
-def findings(check, *arguments, history=()):
-    run = Run(Plan("single", random.Random(1), ["durability=sync", "policy="]), None, False)
+def findings(check, *arguments, history=(), policy=""):
+    run = Run(Plan("single", random.Random(1), ["durability=sync", f"policy={policy}"]), None, False)
     run.history = [Transaction("client", *fields) for fields in history]
     check(run, *arguments)
     return ", ".join(run.findings)
@@ -77,6 +77,11 @@ class Checks(unittest.TestCase):
             sites = [{(0, key): value for key, value in (right | at_both | more).items()} for more in ({}, at_one)]
             for near, far in sites, sites[::-1]:
                 self.assertRegex(findings(check_sites, near, far, increments), expected)
+
+    def test_a_linked_cache_may_lack_a_key_but_not_a_part_of_it(self):
+        whole, part = ({(0, "e:1"): ["set", -1, members]} for members in (["a", "b"], ["a"]))
+        for expected, near, far in ("^$", {}, whole), ("other data", part, whole), ("other data", whole, {}):
+            self.assertRegex(findings(check_sites, near, far, [], policy="allkeys-lru"), expected)
 
 
 if __name__ == "__main__":

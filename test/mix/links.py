@@ -4,6 +4,7 @@ A linked key begins with its type's letter and a colon, so the indexes and the f
 """
 
 import collections
+import operator
 import time
 
 from commands import LIBRARY, Key, Maker, atomic, multi
@@ -42,12 +43,18 @@ def linked(data):
     return {place: value for place, value in data.items() if place[0] == 0 and place[1].startswith(PREFIXES)}
 
 
+def shared(run, near, far):
+    """What the sites must agree on. The other site keeps a key that the nodes have evicted."""
+    return linked(near), {place: it for place, it in linked(far).items() if place in near or run.plan.keeps_keys}
+
+
 def check_sites(run, near, far, increments):
     """`near` and `far` are the contents of the nodes and of the other site."""
-    compare(run, linked(near), linked(far), "at the other site")
+    compare(run, *shared(run, near, far), "at the other site")
     for key in PLAIN + BOOKED:
         got, own = number_in(near, key), [it for it in increments if it.key == key]
         least, most = sum(it.amount for it in own if it.must_stay), sum(it.amount for it in own)
+        least *= run.plan.keeps_keys   # an evicted counter begins anew
         if not least <= got <= most:
             run.found("a linked counter is out of bounds", f"{key}: {got}, not {least} to {most}")
         ledgers = [number_in(data, ledger_of(key)) for data in (near, far)]
@@ -123,8 +130,8 @@ class Link:
             nonlocal near, far
             self._deliver()
             near, far = self._contents()
-            return linked(near) == linked(far) and all(
-                expiry == -1 or expiry > time.time() * 1000 + NEVER_MS for _, expiry, _ in linked(near).values())
+            return operator.eq(*shared(run, near, far)) and all(
+                expiry == -1 or expiry > time.time() * 1000 + NEVER_MS for _, expiry, _ in linked(far).values())
 
         eventually(is_settled, 20, 0.1)
         check_sites(run, near, far, self.increments)
