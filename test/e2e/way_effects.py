@@ -121,10 +121,12 @@ def effects(layout, run, numbered, entries_count=0, tries_left=4):
         if session.is_observed:
             by_key["events"] = _events(layout, subscriber)
             by_key["feed"] = _entries(layout, by_key["data"], by_key["events"], entries_count)
-    if tries_left and has_begun_again(calls, counters):
-        return effects(layout, run, numbered, entries_count, tries_left - 1)
-    if session.is_observed:   # the feed's own commands are counted, too
-        counters = collections.Counter()
-    return [{"reply": _comparable(call.example, reply),
-             **{aspect: [values[key] for key in call.keys] for aspect, values in by_key.items()}}
-            for call, reply in zip(calls, replies)], counters
+    results = [{"reply": _comparable(call.example, reply),
+                **{aspect: [values[key] for key in call.keys] for aspect, values in by_key.items()}}
+               for call, reply in zip(calls, replies)]
+    if tries_left and has_begun_again(calls, counters):   # only the counts come from another run
+        others, counters = effects(layout, run, numbered, entries_count, tries_left - 1)
+        for result, other in zip(results, others):
+            result["use counts"] = other["use counts"]
+    # The feed's own commands are counted, too.
+    return results, collections.Counter() if session.is_observed else counters
