@@ -208,9 +208,9 @@ bool gf_keyspace_work_slice(struct gf_keyspace *keyspace, uint32_t budget)
     bool more = gf_table_step(&keyspace->table, budget);
 
     more |= gf_heap_free_slice(keyspace->heap, budget);
-    /* A page of small objects is worth about eight buckets. */
+    /* A page holds about 64 small objects, and each one that moves is looked up in its bucket. */
     if (!more)
-        more = gf_heap_work_slice(keyspace->heap, (budget + 7) / 8);
+        more = gf_heap_work_slice(keyspace->heap, (budget + 63) / 64);
     return more;
 }
 

@@ -6,6 +6,7 @@
 #include "core/core.h"
 #include "core/extent.h"
 #include "modules/keyspace/keyspace.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/server.h"
 #include "shards/storage/memory/activity.h"
 #include "shards/storage/memory/defrag.h"
@@ -16,6 +17,7 @@
 
 #define PARTITION_BUDGET 64 /* buckets or objects between two looks at the clock */
 #define ROUND_TICKS 4       /* ticks between rounds of a core that is not pushed */
+#define SLICE_NS_MIN 20000u /* a turn around it costs a tenth of that */
 
 /* Passes over partitions that are not active. Returns false if that ends the round. */
 static bool round_goes_on(struct gf_worker *worker)
@@ -56,13 +58,23 @@ bool gf_background_only_spills(const struct gf_worker *worker)
     return worker->cold && ((worker->attention & GF_ATTENTION_PAUSE) || gf_loading_is_on(worker));
 }
 
+/* A request waits for up to two slices: the one in which it arrives, and the one before its reply
+ * is sent. So while memory is not short, a slice is half as long as the other work before it. */
+static uint64_t unhurried_slice_ns(const struct gf_background *background, uint64_t now_ns)
+{
+    uint64_t slice_ns = (now_ns - background->slice_end_ns) / 2;
+
+    return slice_ns < SLICE_NS_MIN ? SLICE_NS_MIN : gf_lesser(slice_ns, GF_BACKGROUND_SLICE_NS);
+}
+
 /* One slice: goes round the partitions until its time is over or a whole round found nothing to
  * do. */
 static void background_work_done(struct gf_op *op, int result)
 {
     struct gf_background *background = gf_container(op, struct gf_background, work);
     struct gf_worker *worker = background->worker;
-    uint64_t end_ns = gf_core_clock_ns(worker->core) + GF_BACKGROUND_SLICE_NS;
+    uint64_t begin_ns = gf_core_clock_ns(worker->core);
+    uint64_t end_ns = begin_ns + GF_BACKGROUND_SLICE_NS;
     uint64_t expired = worker->counters.keys_expired;
     bool paused = (worker->attention & GF_ATTENTION_PAUSE) != 0; /* the data must not change */
     bool pressed = false;
@@ -80,6 +92,8 @@ static void background_work_done(struct gf_op *op, int result)
     }
     if (pressed)
         background->round_idle = 0;
+    else
+        end_ns = begin_ns + unhurried_slice_ns(background, begin_ns);
     while (round_goes_on(worker)) {
         struct gf_partition *partition = partition_next(worker);
         bool more = gf_extent_settle() || gf_reclaim_garbage(worker);
@@ -92,7 +106,8 @@ static void background_work_done(struct gf_op *op, int result)
             more |= followed_work(worker, partition->id);
         }
         background->round_idle = more ? 0 : background->round_idle + 1;
-        if (gf_core_clock_ns(worker->core) >= end_ns) {
+        background->slice_end_ns = gf_core_clock_ns(worker->core);
+        if (background->slice_end_ns >= end_ns) {
             worker->counters.expiry_cut_short += worker->counters.keys_expired > expired;
             pressed = true;
             break;

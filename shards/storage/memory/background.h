@@ -1,5 +1,5 @@
 /* Work that no client asked for: expiry, eviction ahead of writes, growth of tables, and freeing
- * flushed data. It takes at most GF_BACKGROUND_SLICE_NS per turn.
+ * flushed data. It takes at most GF_BACKGROUND_SLICE_NS per turn, and less where turns are short.
  */
 #pragma once
 
@@ -19,6 +19,7 @@ struct gf_worker;
 struct gf_background {
     struct gf_worker *worker;
     struct gf_op work;             /* deferred while there is work for the next turn */
+    uint64_t slice_end_ns;         /* of the last slice of a round */
     uint32_t next_partition;       /* index into worker->owned: where the round goes on */
     uint32_t round_idle;           /* partitions in a row that had nothing to do */
     uint32_t ticks;                /* so far */
