@@ -688,6 +688,22 @@ class Clusters(BrowserCase):
             self.sees("#moves", f"Drain of {name(7)}: {name(9)} has no room", "Repair: over a third",
                       f"Move of partition 5 to {name(4)}: {name(4)} is down")
 
+    def test_the_nodes_of_a_cache_fit_while_one_is_down(self):
+        with Spread("--cache", "64mb", "--cold-size", "256mb", partitions=16, start=False) as cluster:
+            add_http_ports(cluster)
+            cluster[2].options += "--maxmemory", 0
+            cluster.start()
+            cluster.wait_settled()
+            self.open(cluster[0].http_port)
+            self.sees("#health", "Needs attention", f"{cluster[2].name} has no memory limit")
+            with traffic(cluster[0]):
+                self.sees_row(cluster[0], lambda it: it["Latency"].endswith("s"))
+                cluster[1].kill()
+                self.sees_row(cluster[1], lambda it: it["State"] == "down")
+                self.check_looks("cache-down")
+                self.assertEqual(self.browser.execute_script(
+                    "const it = document.querySelector('#nodes .scroll'); return it.scrollWidth - it.clientWidth"), 0)
+
     def test_one_leader(self):
         with Cluster(start=False) as cluster:
             add_http_ports(cluster)

@@ -106,23 +106,28 @@ function spreadNodes(status, isMute) {
 
 const SENTENCES = { broken: TROUBLES.broken, twin: TROUBLES.twin, 'no figures': NO_FIGURES };
 
+const limitWarnings = nodes => nodes.filter(node => node.maxmemory === 0 && nodes.some(other => other.maxmemory > 0))
+  .map(node => `${node.name} has no memory limit, unlike other nodes.`);
+
 function spread(info, status, isMute) {
   const [map = {}] = status.rows(/map/);
   const nodes = spreadNodes(status, isMute);
+  const ifCopies = it => map.copies > 1 ? [it] : [];
   const partitions = (n, what) => n > 0 ? [`${plural(n, 'partition is', 'partitions are')} ${what}.`] : [];
   return {
     summary: [`${plural(info.partitions, 'partition')} on ${plural(nodes.length || info.cluster_nodes, 'node')}`
       + `${map.copies > 1 ? `, with ${map.copies} copies each` : ''}.`,
     ...partitions(status.rows(/move|copy/).length, 'moving')].join(' '),
-    headings: ['Share', '>Keys', '>Lag'],
-    nodes: nodes.map(node => ({ ...node, cells: [
-      meter(node.partitions / map.partitions), count(node.keys), 'lag_ms' in node ? `${count(node.lag_ms)} ms` : '–'] })),
+    headings: ['Share', '>Keys', ...ifCopies('>Lag')],
+    nodes: nodes.map(node => ({ ...node, cells: [meter(node.partitions / map.partitions), count(node.keys),
+      ...ifCopies('lag_ms' in node ? `${count(node.lag_ms)} ms` : '–')] })),
     moves: movesOf(status, nodes),
     faults: [...partitions(info.partitions_without_majority, 'without a majority'),
       ...nodes.map(node => refusal(node.name, node.refuses_writes)).filter(Boolean)],
     warnings: [
       ...nodes.filter(node => ['bad', 'warn'].includes(node.tone))
         .map(node => `${node.name} ${SENTENCES[node.state] ?? `is ${node.state}`}.`),
+      ...limitWarnings(nodes),
       ...partitions(info.partitions_short_of_copies, 'short of copies')],
   };
 }
