@@ -104,6 +104,20 @@ static void nodes_print(const struct cluster *cluster)
         node_print(cluster, node, width);
 }
 
+static void missing_limits_print(const struct cluster *cluster)
+{
+    bool has_any = false;
+
+    for (const struct node *node = cluster->nodes; node < end_of(cluster); node++)
+        has_any |= node->maxmemory > 0;
+    for (const struct node *node = cluster->nodes; has_any && node < end_of(cluster); node++) {
+        if (node->has_answered && node->maxmemory == 0)
+            printf("\n%s has no memory limit, unlike other nodes. Start it with --cache or "
+                   "--maxmemory.\n",
+                   node->name);
+    }
+}
+
 /* Returns whether there are any. */
 static bool moves_print(const struct cluster *cluster)
 {
@@ -216,7 +230,8 @@ int spread_status(struct client *client, const struct spread_options *options)
         keys += node->keys;
     }
     if (!cluster.own->is_leased && cluster.version == 0)
-        printf("NO LEASE: %s has no map yet. A new cluster forms once all founders are up.\n\n",
+        printf("NO LEASE: %s has no map yet. A new cluster forms once all founders are up,\n"
+               "with the same --peers. This node's log says for whom it waits, and why.\n\n",
                cluster.own->name);
     else if (cluster.own->is_leased)
         printf("%" PRId64 " nodes hold %" PRId64 " keys, by version %" PRId64
@@ -226,6 +241,7 @@ int spread_status(struct client *client, const struct spread_options *options)
         printf("NO LEASE: %s does not serve, and its map may be old. Its log says why.\n\n",
                cluster.own->name);
     nodes_print(&cluster);
+    missing_limits_print(&cluster);
     version_print(&cluster);
     has_moves = moves_print(&cluster);
     has_moves |= arrivals_print(&cluster);

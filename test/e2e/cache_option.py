@@ -11,6 +11,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
+from cluster_commands import tool                                                  # noqa: E402
 from cluster_nodes import PORTS_PER_NODE, Cluster, Node                            # noqa: E402
 from spread_nodes import info, share                                               # noqa: E402
 from support.fixture import binary, eventually, run, shell, start_server           # noqa: E402
@@ -102,6 +103,30 @@ class Peers(unittest.TestCase):
             for node in cluster:
                 self.assertEqual(settings(node, "cluster-leaders", "cluster-copies", "durability", "maxmemory-policy"),
                                  ["spread", "1", "none", "allkeys-hits"])
+                self.assertNotIn("has none", node.log())
+            self.assertNotIn("no memory limit", tool(cluster[0])[1])
+
+    def test_a_node_that_joins_without_a_limit_is_named(self):
+        with Cluster("--cache", "1gb", "--partitions", 8) as cluster:
+            cluster.wait_ready()
+            joiner = Node(free_port(PORTS_PER_NODE), ["--join", cluster[0].name, "--pin-cores", "no"])
+            cluster.nodes.append(joiner)
+            joiner.start("--node-name", joiner.name)
+            joiner.wait_log("other nodes have a limit, and this one has none")
+            self.assertTrue(eventually(lambda: f"{joiner.name} has no memory limit" in tool(cluster[0])[1], 60))
+            self.assertEqual(tool(cluster[0])[1].count("no memory limit"), 1)
+
+    def test_a_wrong_list_of_peers_forms_nothing_and_is_explained(self):
+        with Cluster("--cache", "1gb", "--partitions", 8, start=False) as cluster:
+            elsewhere = f"127.0.0.1:{free_port()}"
+            cluster[0].start()
+            cluster[1].start("--peers", cluster.peers.replace(cluster[2].name, elsewhere))
+            cluster[2].start("--peers", cluster.peers.replace(cluster[2].name, elsewhere))
+            cluster[0].wait_log("is missing: the lists of peers differ")
+            cluster[2].wait_log("peers: this node is none of them")
+            status, text = tool(cluster[0])
+            self.assertNotEqual(status, 0)
+            self.assertIn("with the same --peers", text)
 
     def test_copies_keep_their_logs(self):
         with Cluster("--cache", "1gb", "--cluster-copies", 3, "--partitions", 8) as cluster:

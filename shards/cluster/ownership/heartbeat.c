@@ -464,17 +464,34 @@ static void leaving_tick(struct gf_heartbeat *heartbeat)
 
 /* ---- each tick ------------------------------------------------------------------------------- */
 
+/* A node that joins does not get the limit that the others have in their options. */
+static bool lacks_limit(const struct gf_worker *worker)
+{
+    const struct gf_cluster_map *map = &worker->directory->map;
+
+    for (uint16_t node = 0; node < map->nodes_count; node++) {
+        if (node != worker->directory->self && map->nodes[node].life != 0 &&
+            map->nodes[node].limit.size != 0)
+            return worker->settings.maxmemory == 0;
+    }
+    return false;
+}
+
 static void lease_say(struct gf_heartbeat *heartbeat)
 {
     struct gf_worker *worker = heartbeat->worker;
     bool is_leased = gf_directory_look(worker);
 
-    if (is_leased && !heartbeat->is_leased)
+    if (is_leased && !heartbeat->is_leased) {
         gf_log_line(GF_LOG_NOTICE, "cluster: this node serves, as %s",
                     identity_of(heartbeat)->self.text);
-    else if (!is_leased && heartbeat->is_leased && !heartbeat->beat.is_gone)
+        if (lacks_limit(worker))
+            gf_log_line(GF_LOG_WARNING, "maxmemory: other nodes have a limit, and this one has "
+                                        "none; start it with --cache or --maxmemory");
+    } else if (!is_leased && heartbeat->is_leased && !heartbeat->beat.is_gone) {
         gf_log_line(GF_LOG_WARNING,
                     "cluster: this node has no lease: it reaches no leader of the map");
+    }
     heartbeat->is_leased = is_leased;
 }
 

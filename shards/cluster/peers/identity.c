@@ -94,6 +94,9 @@ static int choose_for_spread(const struct choice *choice)
 
     if (settings->partitions == 0)
         settings->partitions = GF_PARTITIONS_TO_SPREAD;
+    if (membership->charter.seat == GF_NO_SEAT && !settings->join[0])
+        gf_log_line(GF_LOG_NOTICE, "peers: this node is none of them, so it joins once they have "
+                                   "formed; if it is to be one, check its port and node-name");
     if (membership->charter.seat == GF_NO_SEAT)
         return GF_OK;
     if (has_logs ? settings->cluster_copies % 2 == 0 && settings->cluster_copies != 0
