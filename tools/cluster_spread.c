@@ -112,8 +112,8 @@ static void missing_limits_print(const struct cluster *cluster)
         has_any |= node->maxmemory > 0;
     for (const struct node *node = cluster->nodes; has_any && node < end_of(cluster); node++) {
         if (node->has_answered && node->maxmemory == 0)
-            printf("\n%s has no memory limit, unlike other nodes. Start it with --cache or "
-                   "--maxmemory.\n",
+            printf("\n%s has no memory limit, unlike other nodes. Start it with their memory "
+                   "options.\n",
                    node->name);
     }
 }

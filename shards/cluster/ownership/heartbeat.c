@@ -487,7 +487,7 @@ static void lease_say(struct gf_heartbeat *heartbeat)
                     identity_of(heartbeat)->self.text);
         if (lacks_limit(worker))
             gf_log_line(GF_LOG_WARNING, "maxmemory: other nodes have a limit, and this one has "
-                                        "none; start it with --cache or --maxmemory");
+                                        "none; start it with their memory options");
     } else if (!is_leased && heartbeat->is_leased && !heartbeat->beat.is_gone) {
         gf_log_line(GF_LOG_WARNING,
                     "cluster: this node has no lease: it reaches no leader of the map");
