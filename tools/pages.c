@@ -149,8 +149,9 @@ static void print_options(void)
            "or a line in the [config file](configuration.md) (`maxmemory 1gb`). A flag overrides\n"
            "a variable, and a variable overrides the file. Options with *yes* under CONFIG SET\n"
            "can also be changed while the server runs.\n\n"
-           "In a name, `-` and `_` are interchangeable. A size may end in `kb`, `mb` or `gb`\n"
-           "(powers of 1024), or in `k`, `m` or `g` (powers of 1000).\n\n" OPTIONS_HEAD,
+           "In a name, `-` and `_` are interchangeable. A size may end in `kb`, `mb`, `gb` or\n"
+           "`tb`, also written `Gi` or `GiB` (powers of 1024), or in `k`, `m`, `g` or `t`\n"
+           "(powers of 1000). It may have a fraction, as in `1.5gb`.\n\n" OPTIONS_HEAD,
            made_by);
     print_rows(sorted, count, true, &defaults);
     printf("\n## Accepted for compatibility with Redis\n\n"
