@@ -57,7 +57,7 @@ def broken_links(root: Path, texts: dict[str, str]) -> Iterator[Finding]:
 
 def written_pages(texts: dict[str, str]) -> dict[str, str]:
     return {path: prose(text) for path, text in texts.items()
-            if re.fullmatch(r"docs/.*\.md", path) and path not in GENERATED}
+            if re.fullmatch(r"(docs|tools/k8s)/.*\.md", path) and path not in GENERATED}
 
 
 def parts(texts: dict[str, str]) -> Iterator[tuple[str, int, str, str, int]]:
