@@ -99,7 +99,7 @@ REQUESTS = {
     **WRITES,
     "MGET of 10": by_load("mget_10"),
     "MSET of 10": by_load("mset_10"),
-    "MULTI with three keys": by_load("multi"),
+    "MULTI with three keys, per command": by_load("multi"),
     "HSET, 16 deep": by_load("hset_p16", 16, ("HSET", TESTS["hset"].key, "field:__rand_int__", VALUE)),
     "ZADD, 16 deep": by_load("zadd_p16", 16, ("ZADD", TESTS["zadd"].key, "__rand_int__", "member:__rand_int__")),
     "a script with two keys": by_load("script_2"),
@@ -138,7 +138,7 @@ def score(ratios: Sequence[Ratio]) -> str:
     counts = {"lower": sum(it < 1 for it in decided), "higher": sum(it > 1 for it in decided),
               "a tie": len(ratios) - len(decided)}
     return (f"{min(medians):.2f} to {max(medians):.2f} times: " +
-            ", ".join(f"{word} in {count}" for word, count in counts.items() if count))
+            ", ".join(f"{word} in {'all ' * (count == len(ratios))}{count}" for word, count in counts.items() if count))
 
 
 def requests(options: Options) -> Result:
