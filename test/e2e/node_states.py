@@ -308,6 +308,7 @@ class Clustered(States):
 
     def test_without_a_lease(self):
         """Or, with one leader, without a majority."""
+        self.leave_out("cluster|recover")   # it would end the state, and restart the node
         for node in self.nodes.others(self.node):
             node.kill()
         self.assertTrue(eventually(self.is_down, 120))
@@ -317,6 +318,7 @@ class Clustered(States):
 
     def test_loading_without_a_lease(self):
         """A node that starts alone cannot learn how much of its log counts."""
+        self.leave_out("cluster|recover")
         for node in self.nodes:
             node.kill()
         self.node.start()
