@@ -545,6 +545,7 @@ gf_library(shards
   storage/cold/offer.c
   storage/cold/page_in.c
   storage/cold/spill.c
+  storage/cold/stall.c
   storage/cold/warming.c
 
   storage/memory/activity.c

@@ -161,6 +161,30 @@ class File(Node):
         self.assertLess(self.figure("cold_written_bytes"), 2.5 * self.figure("cold_spilled_bytes"))
         self.assertEqual(self.wrong(range(count), versions), {})
 
+    def test_a_command_goes_on_when_its_own_keys_keep_the_cleaner_from_making_room(self):
+        """It has locked a value in every segment, and needs more room than the free segments have."""
+        self.start("64mb", "--cores", 1)
+        count, chance = 0, random.Random(1)
+        while self.figure("cold_used_bytes") < 0.65 * self.figure("cold_file_bytes"):
+            self.fill(range(count, count + 200))
+            count += 200
+        for _ in range(3):
+            self.assertEqual(set(self.fill(chance.sample(range(count), 4000))), {b"OK"})
+            self.assertEqual(self.ask([("BITOP", "OR", "all", *chance.sample(range(count), 1000))]), [SIZE])
+        self.assertEqual(self.wrong(range(count)), {})
+        self.assertEqual(self.figure("cold_blocking_reads"), 0)
+
+    def test_a_command_goes_on_when_only_its_own_large_value_could_make_room(self):
+        self.start("128mb", "--cores", 1)
+        self.fill(range(3000))
+        small = 0
+        while self.figure("cold_keys") < 3000:   # these stay in memory
+            self.assertEqual(set(self.ask(("SET", f"small{small + i}", "x" * 100) for i in range(1000))), {b"OK"})
+            small += 1000
+        self.ask(("DEL", f"small{i}") for i in range(25000))
+        self.assertEqual(self.ask([("SET", "large", "x" * 300000)]), [b"OK"])
+        self.assertEqual(self.ask([("BITOP", "OR", "all", "large", *range(1000))]), [300000])
+
     def test_a_full_file_refuses_writes_until_keys_are_deleted(self):
         self.start("32mb")
         answers = [str(self.client.call("SET", key, value_of(key))) for key in range(8000)]

@@ -6,8 +6,8 @@
  *
  * A record whose key is locked stays. While free segments are scarce, the cleaner goes over the
  * same segment again after a moment; otherwise its turn comes again later. If that has used up all
- * free segments, the values of one segment a tick go to memory instead, so cleaning never gets
- * stuck.
+ * free segments, the values of one segment a tick go to memory instead. With a locked key in every
+ * segment it frees none, until their holder goes on (stall.c).
  *
  * Failure: what cannot be read or is damaged stays where it is. A command that needs it finds out.
  *

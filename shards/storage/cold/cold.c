@@ -112,6 +112,7 @@ void gf_cold_tick(struct gf_worker *worker)
     cold->warming.spent_size = 0;
     gf_extent_cache_tick(cold);
     gf_spill_tick(cold);
+    gf_stall_tick(cold);
     gf_cold_poke(cold);
 }
 
@@ -125,6 +126,8 @@ bool gf_cold_room_is_coming(struct gf_worker *worker)
 {
     enum gf_spill spill;
 
+    if (!gf_stall_may_wait_for_node(worker->cold))
+        return false;
     if (!worker->maxmemory.has_garbage)
         return gf_pressure_may_spill(worker);
     spill = gf_cold_spill(worker, 0);

@@ -65,7 +65,8 @@ void gf_cold_keys_released(struct gf_worker *worker);
 void gf_cold_keep_guests(struct gf_worker *worker, bool keeps);
 
 /* For who must not outrun the values that go out. gf_cold_is_short - writes would wait for memory.
- * gf_cold_room_is_coming - more values can go out. It may call gf_cold_spill. */
+ * gf_cold_room_is_coming - more values can go out, and the caller's wait has not stalled (stall.c).
+ * It may call gf_cold_spill. */
 #define GF_COLD_LOOK_NS 100000u /* between two such looks */
 bool gf_cold_is_short(struct gf_worker *worker);
 bool gf_cold_room_is_coming(struct gf_worker *worker);

@@ -160,8 +160,10 @@ static bool relieve(const struct gf_pager *pager, void *value, bool in_key)
 
         if (state == GF_SPILL_DONE)
             ends_count += pager->page_out(value, &cold->extents.store) < 0;
-        else if (state != GF_SPILL_BUSY || !cold->rest || !cold->rest(worker, in_key))
-            return state != GF_SPILL_BUSY;
+        else if (state != GF_SPILL_BUSY || !gf_stall_may_wait_for_core(cold))
+            return true;
+        else if (!cold->rest || !cold->rest(worker, in_key))
+            return false;
     }
     return true;
 }

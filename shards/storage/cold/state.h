@@ -50,6 +50,13 @@ struct gf_cleaner {
     uint64_t idle_live_size; /* the file's, when no segment was worth cleaning in this tick; or 0 */
 };
 
+struct gf_stall {
+    uint64_t writes_seen;  /* gf_cold_file.writes at the last tick */
+    uint64_t quiet_ticks;  /* in a row, without a write to the file */
+    uint64_t waited_ticks; /* in a row, in which somebody wanted to wait for room */
+    bool has_waiter;       /* in this tick */
+};
+
 struct gf_warming {
     struct gf_buf wanted; /* of struct gf_warm_key; the newest go first */
     struct gf_warm_key batch[32];
@@ -67,6 +74,7 @@ struct gf_cold {
     uint32_t ticks;
     bool is_leaving;
     struct gf_cleaner cleaner;
+    struct gf_stall stall;
     struct gf_warming warming;
     struct gf_list offers;   /* gf_cold_offer.link */
     int64_t retried_size;    /* the least data in memory since gf_spill_retry last searched */
@@ -195,6 +203,14 @@ void gf_spill_expect(struct gf_cold *cold);
 
 /* gf_spill_retry - searches again before the next tick, if the data has grown enough. */
 void gf_spill_retry(struct gf_cold *cold);
+
+/* ---- stall.c ---- */
+
+void gf_stall_tick(struct gf_cold *cold);
+
+/* Asked at each look of a wait for room: in this core's file, or in any. false: it has stalled. */
+bool gf_stall_may_wait_for_core(struct gf_cold *cold);
+bool gf_stall_may_wait_for_node(struct gf_cold *cold);
 
 /* ---- offer.c ---- */
 

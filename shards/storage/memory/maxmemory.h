@@ -50,7 +50,8 @@ struct gf_maxmemory {
     _Atomic int64_t keys;     /* that may be evicted; at the last tick, less those that were     */
     _Atomic uint32_t retired; /* big values that this core has yet to free */
     _Atomic bool may_spill;   /* values could go to disk, at the last try */
-    bool awaits_disk;         /* the last step found the buffers for them full */
+    _Atomic bool is_spilling; /* some have gone there in the last ticks (cold/stall.c) */
+    bool awaits_disk;         /* the last step found the buffers for the disk full */
     uint32_t upkeep_ticks;    /* says whose turn it is for gf_merit_upkeep */
     uint32_t flushed_index;   /* into gf_worker.owned: where flushed keyspaces were last found */
     int64_t outside;          /* bytes resident that neither accounts nor pages know of: code,
