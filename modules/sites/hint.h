@@ -65,6 +65,7 @@ struct gf_site_head {
      * other site has dropped up to this stamp. */
     uint64_t seen;
     uint64_t tail_start; /* the floor is an APPEND to so many bytes that were confirmed (tail.h) */
+    uint64_t is_resent;  /* 1: a comparison has asked for the value; its floor is long confirmed */
 };
 
 /* A client of this site has replaced the value, and the other site has not confirmed that. */

@@ -146,3 +146,21 @@ Test(sites_overlay, a_dropped_deletion_beats_dropped_marks)
     both_drop();
     both_answer("EXISTS k", ":0\r\n");
 }
+
+/* A dropped replacement counts as made at the drop, and would erase the other site's member. */
+Test(sites_overlay, a_value_that_is_sent_again_and_dropped_replaces_nothing)
+{
+    run(&a, "SET k gone");
+    run(&a, "DEL k");
+    for (uint32_t i = 0; i < 2000; i++)
+        cr_assert_eq(site_run(&a, "SADD k member:%u", i)[0], ':');
+    site_settle(&a, &b);
+    pass(1);
+    run(&b, "SADD k new");
+    site_compare(&a, &b, KEY, GF_SITE_MERGES);
+    cr_assert(site_send(&a, &b));
+    pass(1);
+    site_drop(&a, KEY);
+    site_compare(&a, &b, KEY, GF_SITE_MERGES);
+    both_answer("SCARD k", ":2001\r\n");
+}
