@@ -240,7 +240,7 @@ class Image(Case):
         self.enter(config["User"], config["WorkingDir"], *config["Env"])
         self.check_first_use()
         self.assertTrue((self.tree / "data/gofish").exists())
-        self.assertEqual(self.call("bash", "-c", "sleep 0 && timeout 9 tar -cf - /etc/passwd 2>/dev/null | tar -xO | "
+        self.assertEqual(self.call("bash", "-c", "sleep 0 && timeout 9 tar -czf - /etc/passwd 2>/dev/null | tar -xzO | "
                                                  "grep ^gofish | sed 's/:.*//' && printenv GOFISH_BIND"), "gofish\n* -::*\n")
         self.assertIn("BEGIN CERTIFICATE", self.call("head", "-1", "/usr/lib/ssl/cert.pem"))
 
