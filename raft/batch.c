@@ -200,10 +200,17 @@ void gf_batch_written(struct gf_batch *batch, size_t from, size_t size)
         gf_extent_discard(batch->data + from, size);
 }
 
+static bool batch_is_over_limit(const struct gf_batch *batch)
+{
+    return batch->capacity_max != 0 && batch->capacity > batch->capacity_max &&
+           batch->capacity > CAPACITY_MIN;
+}
+
+/* With a holder it is booked, but has no memory behind it. */
 void gf_batch_clear(struct gf_batch *batch)
 {
-    if (GF_UNLIKELY(batch->holder != NULL))
-        gf_batch_deinit(batch); /* it is booked, but has no memory behind it */
+    if (GF_UNLIKELY(batch->holder != NULL || batch_is_over_limit(batch)))
+        gf_batch_deinit(batch);
     if (batch->size > batch->used_max)
         batch->used_max = batch->size;
     batch->size = 0;

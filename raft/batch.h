@@ -44,7 +44,7 @@ void gf_batch_finish(struct gf_batch *batch);
 bool gf_batch_fill(struct gf_batch *batch, size_t from, size_t at);
 void gf_batch_written(struct gf_batch *batch, size_t from, size_t size);
 
-/* gf_batch_clear - empty again, with its memory for the next one.
+/* gf_batch_clear - empty again, with its memory for the next one unless that is over its limit.
  * gf_batch_trim - now and then: what was hardly used since the last time is given back. */
 void gf_batch_clear(struct gf_batch *batch);
 void gf_batch_trim(struct gf_batch *batch);

@@ -88,6 +88,16 @@ Test(batch, stays_below_its_limit_while_its_records_fit)
     cr_expect(gt(u64, batch.capacity, batch.capacity_max));
 }
 
+Test(batch, keeps_no_more_than_its_limit_for_the_next_one)
+{
+    batch.capacity_max = 2 * LARGE_SIZE;
+    fill(LARGE_SIZE);
+    cr_expect(gt(u64, batch.capacity, LARGE_SIZE));
+    batch.capacity_max = LARGE_SIZE / 2;
+    fill(LARGE_SIZE);
+    cr_expect(le(u64, batch.capacity, batch.capacity_max));
+}
+
 /* Records wait in it. */
 Test(batch, is_never_trimmed_while_it_holds_something)
 {
