@@ -216,18 +216,41 @@ class Disk(Case):
 
 
 class Requests(Case):
-    def test_long_requests_arrive_in_turn(self):
-        def write(key):
+    def write_together(self, count, commands):
+        """Each of `count` clients sends the pipeline commands(its number) three times."""
+        def write(number):
             with self.server.client(90) as client:
-                replies.extend(client.call("SET", key, value) for _ in range(3))
+                replies.extend(reply for _ in range(3) for reply in client.pipeline(commands(number)))
 
-        self.start(*CACHE, "--maxmemory", 3 * LIMIT)
-        value, replies = os.urandom(12 * MB), []
-        writers = [threading.Thread(target=write, args=(key,)) for key in range(20)]
+        replies = []
+        writers = [threading.Thread(target=write, args=(number,)) for number in range(count)]
         for step in threading.Thread.start, threading.Thread.join:
             list(map(step, writers))
-        self.assertEqual(replies, [resp.OK] * 60)
+        self.assertEqual([it for it in replies if it.is_error()][:1], [])
+        self.assertEqual(len(replies), 3 * count * len(commands(0)))
+
+    def test_long_requests_arrive_in_turn(self):
+        self.start(*CACHE, "--maxmemory", 3 * LIMIT)
+        value = os.urandom(12 * MB)
+        self.write_together(20, lambda key: [("SET", key, value)])
         self.check_peak(more=3.3 * LIMIT)   # at once they would take 240 MB beside the values
+
+    def test_requests_that_wait_for_their_turn_hold_little(self):
+        self.start(*CACHE, "--maxmemory", 2 * LIMIT, "--cores", 1)
+        value = os.urandom(3 * MB)
+        self.write_together(50, lambda key: [("SET", key, value)])
+        self.check_peak(more=2 * LIMIT)   # each of them could take 2 MB of the receive buffers
+
+    def test_a_request_with_several_long_words_has_one_turn(self):
+        self.start(*CACHE, "--maxmemory", 2 * LIMIT)
+        value = os.urandom(3 * MB)
+        self.write_together(30, lambda key: [("MSET", *(word for n in range(3) for word in (f"{key}:{n}", value)))])
+        self.check_peak(more=3 * LIMIT)   # word by word in turn they would hold 180 MB
+
+    def test_a_transaction_with_several_long_words_has_one_turn(self):
+        self.start(*CACHE, "--maxmemory", 2 * LIMIT)
+        value = os.urandom(3 * MB)
+        self.write_together(30, lambda key: [("MULTI",), *(("SET", f"{key}:{n}", value) for n in range(3)), ("EXEC",)])
 
     def test_clients_that_stop_or_leave_in_a_long_request_hold_up_nobody(self):
         self.start(*CACHE)

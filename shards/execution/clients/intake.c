@@ -4,6 +4,8 @@
 #include "core/alloc.h"
 #include "core/core.h"
 #include "shards/execution/clients/conn.h"
+#include "shards/execution/clients/conn_hooks.h"
+#include "shards/storage/memory/footprint.h"
 #include "shards/worker.h"
 
 #define WORD_SIZE_MIN (256 << 10)
@@ -18,6 +20,7 @@ struct gf_intake {
     size_t word_offset;   /* in its request */
     uint64_t looked_size; /* gf_session.bytes_in at the last look */
     uint32_t looks_left;  /* once its request is under way; 0 before */
+    bool is_queued;       /* its words have arrived, and wait for EXEC */
 };
 
 static void look_fired(struct gf_timer *timer)
@@ -50,6 +53,17 @@ static void reservation_done(struct gf_reservation *reservation)
     gf_core_defer_once(core, GF_PHASE_WORK, &intake->conn->resume);
 }
 
+/* The next in line would get in unasked, with as much as the receive buffers hold. */
+static void intake_reserve(struct gf_intake *intake, const struct gf_parser_resume *word)
+{
+    struct gf_worker *worker = intake->conn->worker;
+
+    intake->word_offset = word->offset;
+    intake->is_queued = false;
+    if (!gf_passing_reserve(worker, &intake->reservation, word->bulk_size))
+        gf_footprint_narrow_receives(worker);
+}
+
 static void intake_begin(struct gf_conn *conn, const struct gf_parser_resume *word)
 {
     struct gf_intake *intake = gf_alloc(GF_MEMORY_OTHER, sizeof(*intake));
@@ -58,21 +72,27 @@ static void intake_begin(struct gf_conn *conn, const struct gf_parser_resume *wo
         .conn = conn,
         .reservation = {.done = reservation_done, .must_run = true, .is_request = true},
         .look.fired = look_fired,
-        .word_offset = word->offset,
         .looked_size = conn->session.bytes_in,
     };
     conn->intake = intake;
-    (void)gf_passing_reserve(conn->worker, &intake->reservation, word->bulk_size);
+    intake_reserve(intake, word);
     gf_timer_start(conn->worker->core, &intake->look, LOOK_NS);
 }
 
 /* The intake is for an earlier word. */
 static bool has_passed(const struct gf_conn *conn, bool is_arriving)
 {
-    if (conn->intake->looks_left > 0)
+    if (conn->intake->looks_left > 0 || conn->intake->is_queued)
         return is_arriving;
     return conn->in.size == 0 ||
            (is_arriving && conn->intake->word_offset != conn->parser.resume.offset);
+}
+
+/* It has had its turn, for a request or a transaction that has not begun to run. */
+static bool is_collecting(const struct gf_intake *intake)
+{
+    return intake->looks_left == 0 && intake->reservation.size > 0 &&
+           !gf_reservation_is_waiting(&intake->reservation);
 }
 
 void gf_intake_follow(struct gf_conn *conn)
@@ -82,19 +102,31 @@ void gf_intake_follow(struct gf_conn *conn)
                        conn->in.size < word->offset + (size_t)word->bulk_size &&
                        conn->state == GF_CONN_OPEN;
 
-    if (conn->intake && has_passed(conn, is_arriving))
-        gf_intake_end(conn);
+    if (conn->intake && conn->intake->is_queued)
+        gf_intake_dispatched(conn); /* EXEC may have come */
+    if (conn->intake && has_passed(conn, is_arriving)) {
+        if (is_arriving && is_collecting(conn->intake))
+            intake_reserve(conn->intake, word);
+        else
+            gf_intake_end(conn);
+    }
     if (is_arriving && !conn->intake && conn->worker->settings.maxmemory != 0)
         intake_begin(conn, word);
 }
 
-/* A request that waits for another core still has its memory. */
+/* A request that waits for EXEC, or for another core, still has its memory. */
 void gf_intake_dispatched(struct gf_conn *conn)
 {
-    if (conn->requests_count == 0 || conn->intake->reservation.size == 0)
+    struct gf_intake *intake = conn->intake;
+
+    intake->is_queued = is_collecting(intake) && conn->worker->conn_hooks->queued_size(conn) >=
+                                                     (size_t)intake->reservation.size;
+    if (intake->is_queued)
+        return;
+    if (conn->requests_count == 0 || intake->reservation.size == 0)
         gf_intake_end(conn);
     else
-        conn->intake->looks_left = RUNNING_LOOKS;
+        intake->looks_left = RUNNING_LOOKS;
 }
 
 void gf_intake_answered(struct gf_conn *conn)

@@ -3,7 +3,8 @@
  *
  * A connection reserves the rest of such a word (memory/passing.h), and is not read meanwhile. It
  * gives that back when the request is answered or has run for half a second, or when its client
- * sends too slowly to make others wait.
+ * sends too slowly to make others wait. Further words of the same request or transaction are added
+ * to the reservation, and go first: the earlier ones stay in memory until the last has come.
  */
 #pragma once
 
@@ -14,7 +15,7 @@ struct gf_conn;
 /* gf_intake_follow - after input was parsed; only if some is left, or gf_conn.intake is set. */
 void gf_intake_follow(struct gf_conn *conn);
 
-/* gf_intake_dispatched - its request has begun.
+/* gf_intake_dispatched - its request has begun, or is queued.
  * gf_intake_answered - replies leave. Both only with gf_conn.intake. */
 void gf_intake_dispatched(struct gf_conn *conn);
 void gf_intake_answered(struct gf_conn *conn);

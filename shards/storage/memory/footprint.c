@@ -167,12 +167,22 @@ void gf_footprint_limit_allocator(struct gf_worker *worker)
     }
 }
 
-void gf_footprint_apply(struct gf_worker *worker)
+static void receives_limit(const struct gf_worker *worker, size_t size)
 {
     struct gf_driver *driver = worker->core->driver;
 
     if (driver->ops->recv_limit)
-        driver->ops->recv_limit(driver, turn_share_of(worker, RECEIVE_PART));
+        driver->ops->recv_limit(driver, size);
+}
+
+void gf_footprint_narrow_receives(struct gf_worker *worker)
+{
+    receives_limit(worker, 0);
+}
+
+void gf_footprint_apply(struct gf_worker *worker)
+{
+    receives_limit(worker, turn_share_of(worker, RECEIVE_PART));
     worker->memory_hooks->limit_log(worker, share_of(worker, LOG_PART));
     gf_footprint_limit_allocator(worker);
 }

@@ -40,6 +40,10 @@ int64_t gf_footprint_burst_size(const struct gf_worker *worker);
 /* gf_footprint_apply - tell this core's pools how much they may keep. At each tick. */
 void gf_footprint_apply(struct gf_worker *worker);
 
+/* gf_footprint_narrow_receives - this core has the fewest receive buffers until the next
+ * gf_footprint_apply. A connection may fill all of them before it can be stopped. */
+void gf_footprint_narrow_receives(struct gf_worker *worker);
+
 /* gf_footprint_limit_allocator - the part of that which depends on gf_maxmemory.outside. */
 void gf_footprint_limit_allocator(struct gf_worker *worker);
 

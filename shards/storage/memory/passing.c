@@ -101,6 +101,15 @@ static bool is_over(const struct gf_worker *worker, int64_t budget)
            gf_usage_outsize(worker->server) > 0;
 }
 
+/* Not while a request is half there: its words look the same, and go only once the line moves. */
+static bool awaits_log(const struct gf_worker *worker, const struct gf_reservation *it,
+                       const struct view *view)
+{
+    return it->is_request && it->size == 0 &&
+           (view->waiting_size == 0 || view->requests_size == 0) &&
+           is_over(worker, gf_usage_limit(worker) / BUDGET_PART);
+}
+
 /* A large block goes back to the system in steps, which the line takes while it waits. */
 static bool awaits_freed_blocks(int64_t budget)
 {
@@ -129,7 +138,7 @@ static bool has_turn(const struct gf_worker *worker, const struct gf_reservation
         budget = (budget + OVERDRAWN_PART - 1) / OVERDRAWN_PART;
     if (budget == 0 || (is_small(worker, it) && view->small_size + it->wanted_size <= budget / 4))
         return true;
-    if (it->since_ns > view->oldest_ns || (it->is_request && is_over(worker, budget)) ||
+    if (it->since_ns > view->oldest_ns || awaits_log(worker, it, view) ||
         awaits_freed_blocks(budget))
         return false;
     return size <= budget || running_size(it, view) <= 0 ||
