@@ -298,6 +298,22 @@ static void write_return(struct sites_run *run, uint8_t site)
         write_later(run, site);
 }
 
+/* Site 0 has replaced a large hash. From then on, each field is written by one site only. */
+static void write_halves(struct sites_run *run, uint8_t site)
+{
+    static const char *const lines[][2] = {{"HSET h a? !", "HDEL h a?"},
+                                           {"HSET h b? !", "HDEL h b?"}};
+
+    if (run->serial == 0) {
+        (void)play(run, 0, "SET h gone");
+        (void)play(run, 0, "DEL h");
+        for (uint32_t i = 0; i < LARGE_COUNT; i++)
+            (void)play(run, 0, "HSET h ?? 0 ! 0");
+        site_settle(&run->sites[0], &run->sites[1]);
+    }
+    (void)play(run, site, PICK(run, lines[site]));
+}
+
 static void write_all(struct sites_run *run, uint8_t site)
 {
     if (run->mix >> 5 & 7)
@@ -386,6 +402,10 @@ const struct sites_episode sites_episodes[] = {
      .write = write_additions,
      .is_exact = true,
      .upsets = SITES_FIRST_DROPS | SITES_SECOND_DROPS},
+    {.name = "dropped-halves",
+     .write = write_halves,
+     .is_exact = true,
+     .upsets = SITES_FIRST_DROPS | SITES_SECOND_DROPS | SITES_COMPARISON_LASTS},
     {.name = "dropped-filter",
      .write = write_items,
      .ends_well = filter_has_all,

@@ -11,6 +11,7 @@ enum sites_upset {
     SITES_SECOND_GOES_BACK = 8,
     SITES_FIRST_EVICTS = 16,
     SITES_SECOND_EVICTS = 32,
+    SITES_COMPARISON_LASTS = 64, /* so that drops meet the values that it sends */
 };
 
 struct sites_comparison {

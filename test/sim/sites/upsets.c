@@ -68,7 +68,8 @@ static void comparison_step(struct sites_run *run)
 
         trace(run, site, "checks", name);
         site_compare(&run->sites[site], &run->sites[!site], name, it->roles[site]);
-    } else if (gf_loader_left(&it->rest[!site]) == 0) {
+    } else if (gf_loader_left(&it->rest[!site]) == 0 &&
+               (!(run->episode->upsets & SITES_COMPARISON_LASTS) || chance(run, 2))) {
         comparison_end(run);
     }
 }
@@ -195,6 +196,7 @@ void sites_upsets_begin(struct sites_run *run)
 void sites_upsets_step(struct sites_run *run)
 {
     uint32_t upsets = run->episode->upsets;
+    uint32_t begin_percent = upsets & SITES_COMPARISON_LASTS ? 50 : 10;
 
     for (uint8_t site = 0; site < 2; site++) {
         if ((upsets & (site == 0 ? SITES_FIRST_DROPS : SITES_SECOND_DROPS)) && chance(run, 12))
@@ -207,7 +209,7 @@ void sites_upsets_step(struct sites_run *run)
     if ((upsets & SITES_SECOND_GOES_BACK) && chance(run, 5))
         site_go_back(run);
     while (run->comparison.stage != SITES_COMPARED &&
-           chance(run, run->comparison.stage == SITES_DUE ? 10 : 70))
+           chance(run, run->comparison.stage == SITES_DUE ? begin_percent : 70))
         comparison_step(run);
 }
 
