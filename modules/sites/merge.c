@@ -104,6 +104,14 @@ static bool texts_differ(const struct gf_site_cell *cell, const struct gf_site_c
            !(theirs->value.data && gf_bytes_equal(gf_site_cell_value(cell, text), theirs->value));
 }
 
+/* The other site has sent back a write whose stamp this site has forgotten. A drop would take its
+ * echo for a new write. */
+static bool is_own_again(const struct gf_site_merge *merge, const struct meeting *it)
+{
+    return !it->is_survivor && !gf_site_cell_has_sums(&it->cell) &&
+           gf_stamp_is_of(it->cell.stamp, merge->key->site);
+}
+
 /* The other site is to get this cell, though it may know all of its stamps. Sums of floats round
  * differently in another order; and see replace.c. */
 static bool needs_echo(const struct gf_site_merge *merge, const struct meeting *it)
@@ -111,7 +119,8 @@ static bool needs_echo(const struct gf_site_merge *merge, const struct meeting *
     const struct gf_site_hint *hint = &merge->hint;
 
     return texts_differ(&it->cell, it->theirs) ||
-           (hint->head.phase != GF_SITE_SEND_RECORDS && gf_site_hint_version(hint) > 1);
+           (hint->head.phase != GF_SITE_SEND_RECORDS && gf_site_hint_version(hint) > 1 &&
+            !is_own_again(merge, it));
 }
 
 static void cell_echo(struct gf_site_merge *merge, struct gf_site_cell *cell)

@@ -164,3 +164,22 @@ Test(sites_overlay, a_value_that_is_sent_again_and_dropped_replaces_nothing)
     site_compare(&a, &b, KEY, GF_SITE_MERGES);
     both_answer("SCARD k", ":2001\r\n");
 }
+
+/* The second site still has the floor, so its value comes with stamps of the first. */
+Test(sites_overlay, a_field_that_comes_back_and_is_dropped_is_no_new_write)
+{
+    run(&a, "SET k gone");
+    run(&a, "DEL k");
+    run(&a, "HSET k changed old removed old");
+    site_settle(&a, &b);
+    run(&b, "HSET k other 1");
+    pass(2 * GF_SITE_KEEP_MS);
+    site_compare(&a, &b, KEY, GF_SITE_MERGES);
+    cr_assert(site_send(&b, &a));
+    run(&b, "HSET k changed new");
+    run(&b, "HDEL k removed");
+    site_drop(&a, KEY);
+    site_settle(&a, &b);
+    site_compare(&a, &b, KEY, GF_SITE_MERGES);
+    both_answer("HMGET k changed removed", "*2\r\n$3\r\nnew\r\n$-1\r\n");
+}
