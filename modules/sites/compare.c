@@ -118,11 +118,21 @@ static uint64_t new_floor_of(const struct gf_site_hint *hint, enum gf_site_role 
     return floor > head->draft_floor ? floor : GF_STAMP_NEVER;
 }
 
+/* For the round that has just begun. */
+static void attempt_begin(struct gf_site_hint *hint)
+{
+    const struct gf_site_key *key = hint->key;
+
+    hint->head.attempt =
+        gf_stamp_max(gf_stamp_max(key->dropped_stamp, gf_stamp_at(key->epoch_ms)), GF_STAMP_OLD);
+}
+
 static void difference_mend(struct gf_site_hint *hint, enum gf_site_role role, bool is_replaced)
 {
     struct gf_site_head *head = &hint->head;
     bool has_value = gf_site_find_key(hint->key, GF_SITE_DATA) != NULL;
     uint64_t floor = new_floor_of(hint, role), epoch = gf_stamp_at(hint->key->epoch_ms);
+    uint64_t step = head->step;
 
     if (has_value && head->deadline_stamp < epoch && epoch_floor(hint, role) != GF_STAMP_NEVER)
         gf_site_hint_stamp_deadline(hint, gf_stamp_after(epoch, hint->key->site));
@@ -134,6 +144,8 @@ static void difference_mend(struct gf_site_hint *hint, enum gf_site_role role, b
         gf_site_hint_restart(hint, GF_SITE_SEND_FLOOR);
     else if (head->phase == GF_SITE_SEND_RECORDS && has_value && !is_replaced)
         gf_site_hint_restart(hint, GF_SITE_SEND_VALUE);
+    if (head->step != step && floor == GF_STAMP_NEVER)
+        attempt_begin(hint);
     if (head->phase != GF_SITE_SEND_RECORDS || head->sends_deadline)
         (void)gf_site_hint_close(hint);
 }
@@ -187,14 +199,18 @@ static bool check_parse(const struct gf_site_key *key, struct gf_bytes bytes,
            ret_check->role <= (key->epoch_ms != 0 ? GF_SITE_YIELDS_SHARED : GF_SITE_MERGES);
 }
 
-/* The value that was under way has expired here, and that was dropped. */
+/* The value that was under way has expired here or lost all its cells, and that was dropped. */
 static void draft_disown(struct gf_site_hint *hint, uint64_t draft_floor)
 {
     struct gf_site_key *key = hint->key;
 
-    if (draft_floor > hint->head.floor && draft_floor <= gf_stamp_at(key->now_ms) &&
-        gf_site_dropped_has_expiry(hint) && !gf_site_find_key(key, GF_SITE_DATA))
+    if (draft_floor <= hint->head.floor || draft_floor < hint->head.draft_floor ||
+        draft_floor > gf_stamp_at(key->now_ms) || gf_site_find_key(key, GF_SITE_DATA))
+        return;
+    if (gf_site_dropped_has_expiry(hint) || hint->dropped_cells != GF_STAMP_NEVER) {
         gf_site_hint_set_floor(hint, gf_stamp_after(draft_floor, key->site));
+        attempt_begin(hint);
+    }
 }
 
 /* A site that replaces does so in its own checks, and in those of the site that yields. */

@@ -187,7 +187,7 @@ static bool floor_is_unconfirmed(const struct gf_site_hint *hint)
     if (head->phase == GF_SITE_SEND_FLOOR)
         return cause->expired_ms == 0 || cause->expired_stamp != GF_STAMP_NEVER ||
                cause->deleted_stamp != GF_STAMP_NEVER || hint->dropped_cells != GF_STAMP_NEVER;
-    return gf_stamp_is_of(head->floor, hint->key->site) && !head->is_resent &&
+    return gf_stamp_is_of(head->floor, hint->key->site) && head->attempt == 0 &&
            (head->phase == GF_SITE_SEND_END ||
             (head->phase == GF_SITE_SEND_VALUE && head->cursor != 0));
 }

@@ -20,7 +20,7 @@
 
 _Static_assert(GF_SITE_AHEAD_MS < FORGOTTEN_AGE_MS, "clocks differ by less than that age");
 _Static_assert(2 * GF_SITE_TICKET_MS <= GF_SITE_KEEP_MS, "a stamp outlasts receipt and message");
-_Static_assert(HEAD_NUMBERS == 26, "another head needs another HEAD_VERSION");
+_Static_assert(HEAD_NUMBERS == 27, "another head needs another HEAD_VERSION");
 
 /* ---- reading ---- */
 
@@ -458,7 +458,7 @@ void gf_site_hint_restart(struct gf_site_hint *hint, enum gf_site_phase phase)
 {
     hint->sends_value = phase != GF_SITE_SEND_RECORDS;
     hint->head.phase = phase;
-    hint->head.is_resent = phase == GF_SITE_SEND_VALUE;
+    hint->head.attempt = 0;
     hint->head.cursor = 0;
     hint->head.round_ms = hint->head.round_sequence = 0;
     hint->head.step++;

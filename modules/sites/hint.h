@@ -65,7 +65,10 @@ struct gf_site_head {
      * other site has dropped up to this stamp. */
     uint64_t seen;
     uint64_t tail_start; /* the floor is an APPEND to so many bytes that were confirmed (tail.h) */
-    uint64_t is_resent;  /* 1: a comparison has asked for the value; its floor is long confirmed */
+    /* Not 0: a comparison has asked for the value, and asks again after a drop. So the floor is no
+     * write to revive. The number rises with each drop and epoch. */
+    uint64_t attempt;
+    uint64_t draft_attempt; /* the sender's `attempt` for the parts in the draft */
 };
 
 /* A client of this site has replaced the value, and the other site has not confirmed that. */

@@ -36,6 +36,8 @@ size_t gf_site_message_begin(struct gf_buf *out, struct gf_site_hint *hint)
                              ? GF_STAMP_NEVER
                              : gf_stamp_max(head->floor, GF_STAMP_OLD));
     gf_site_put_u64(out, !head->sends_deadline && !gf_site_find_key(hint->key, GF_SITE_DATA));
+    if (head->phase != GF_SITE_SEND_RECORDS)
+        gf_site_put_u64(out, head->attempt);
     if (head->phase == GF_SITE_SEND_FLOOR) {
         gf_site_put_u64(out, head->seen);
         gf_site_put_u64(out, hint->key->dropped_stamp);
@@ -177,6 +179,7 @@ static void front_load(struct gf_loader *loader, uint8_t sender, struct gf_site_
         message->part = gf_site_load_up_to(loader, GF_SITE_PART_END);
         message->part_floor = gf_load_u64(loader);
         message->is_deadline_over = gf_site_load_up_to(loader, 1);
+        message->attempt = message->part_floor != GF_STAMP_NEVER ? gf_load_u64(loader) : 0;
     }
     message->seen = message->floor;
     if (message->version > 1 && message->floor != GF_STAMP_NEVER) {

@@ -4,6 +4,7 @@
  *   the deadline in ms, its stamp
  *   the floor, or 0; with a floor, the three numbers of struct gf_site_cause
  * + enum gf_site_part, and the floor of that value; 1 if the deadline is over and done with
+ * + with a part, the sender's gf_site_head.attempt
  * + with a floor, `seen` or 0, and `dropped` of struct gf_site_message
  * + with a floor, how many bytes of a string are left out (tail.h); and if any, their hash
  *   to the end, cells:  id, stamp, two sums, + their floats, 1 and the base or 0
@@ -40,6 +41,7 @@ struct gf_site_message {
     uint64_t dropped;    /* it has all that the sender has dropped up to then */
     uint64_t part;       /* enum gf_site_part */
     uint64_t part_floor; /* the sender's; GF_STAMP_OLD if it has none */
+    uint64_t attempt;    /* as in the sender's head */
     uint64_t top;        /* the highest of its stamps */
     uint64_t live_top;   /* ... of cells that are there */
     uint64_t known_size, known_hash;

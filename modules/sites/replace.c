@@ -106,13 +106,17 @@ void gf_site_replace_ground(struct gf_site_merge *merge)
 
 /* ---- the draft ---- */
 
+/* The parts of an earlier attempt go: they may have cells that were removed since. */
 static void draft_begin(struct gf_site_merge *merge, uint64_t floor)
 {
     struct gf_site_head *head = &merge->hint.head;
 
-    if (head->draft_floor != floor && gf_site_find(merge->key, GF_SITE_DRAFT))
+    if (head->draft_floor == floor && head->draft_attempt >= merge->message.attempt)
+        return;
+    if (gf_site_find(merge->key, GF_SITE_DRAFT))
         gf_site_run_plain(merge->key, GF_SITE_DRAFT, "DEL");
     head->draft_floor = floor;
+    head->draft_attempt = merge->message.attempt;
 }
 
 /* It takes only the bases. Whatever has a stamp above the floor comes again, as a change. */
@@ -213,6 +217,8 @@ bool gf_site_replace(struct gf_site_merge *merge)
     const struct gf_site_message *message = &merge->message;
     const struct gf_site_head *head = &merge->hint.head;
 
+    if (head->draft_floor != GF_STAMP_NEVER && head->draft_floor == message->part_floor)
+        draft_begin(merge, head->draft_floor);
     if (message->floor != GF_STAMP_NEVER)
         floor_merge(merge);
     else if (message->part == GF_SITE_PART_FIRST && message->part_floor == GF_STAMP_OLD &&

@@ -1,5 +1,6 @@
 /* Changes of lists, bitmaps and HyperLogLogs that have piled up, or were dropped. */
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #include "modules/sites/value.h"
 #include "support/site_fixture.h"
@@ -182,4 +183,55 @@ Test(sites_overlay, a_field_that_comes_back_and_is_dropped_is_no_new_write)
     site_settle(&a, &b);
     site_compare(&a, &b, KEY, GF_SITE_MERGES);
     both_answer("HMGET k changed removed", "*2\r\n$3\r\nnew\r\n$-1\r\n");
+}
+
+static void first_copy_begin(void)
+{
+    char line[40];
+
+    for (uint32_t i = 0; i < 2000; i++) {
+        (void)snprintf(line, sizeof(line), "SADD k member:%u", i);
+        (void)exec_run(&a.exec, line);
+    }
+    site_compare(&a, &b, KEY, GF_SITE_MERGES);
+    cr_assert(site_send(&a, &b));
+    cr_assert(gf_site_find(site_key(&b, KEY), GF_SITE_DRAFT));
+}
+
+static void members_remove(uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        cr_assert_str_eq(site_run(&a, "SREM k member:%u", i), ":1\r\n");
+}
+
+Test(sites_overlay, a_dropped_first_copy_does_not_bring_back_dropped_removals)
+{
+    first_copy_begin();
+    members_remove(1000);
+    site_drop(&a, KEY);
+    pass(1);
+    site_compare(&a, &b, KEY, GF_SITE_MERGES);
+    both_answer("SCARD k", ":1000\r\n");
+}
+
+Test(sites_overlay, a_dropped_first_copy_does_not_bring_back_forgotten_removals)
+{
+    first_copy_begin();
+    site_drop(&a, KEY);
+    members_remove(1000);
+    site_settle(&a, &b);
+    pass(2 * GF_SITE_KEEP_MS);
+    site_compare(&b, &a, KEY, GF_SITE_MERGES);
+    both_answer("SCARD k", ":1000\r\n");
+}
+
+Test(sites_overlay, a_dropped_first_copy_of_an_emptied_key_leaves_no_draft)
+{
+    first_copy_begin();
+    members_remove(2000);
+    site_drop(&a, KEY);
+    pass(1);
+    site_compare(&b, &a, KEY, GF_SITE_MERGES);
+    both_answer("EXISTS k", ":0\r\n");
+    cr_expect_null(gf_site_find(site_key(&b, KEY), GF_SITE_DRAFT));
 }

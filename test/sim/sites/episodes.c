@@ -314,6 +314,13 @@ static void write_halves(struct sites_run *run, uint8_t site)
     (void)play(run, site, PICK(run, lines[site]));
 }
 
+/* Site 0 changes a hash from before the link. */
+static void write_copied(struct sites_run *run, uint8_t site)
+{
+    (void)site;
+    (void)play(run, 0, sites_below(run, 2) ? "HDEL h @ @ @" : "HSET h @ !");
+}
+
 static void write_all(struct sites_run *run, uint8_t site)
 {
     if (run->mix >> 5 & 7)
@@ -406,6 +413,11 @@ const struct sites_episode sites_episodes[] = {
      .write = write_halves,
      .is_exact = true,
      .upsets = SITES_FIRST_DROPS | SITES_SECOND_DROPS | SITES_COMPARISON_LASTS},
+    {.name = "dropped-copy",
+     .write = write_copied,
+     .is_exact = true,
+     .has_first_copy = true,
+     .upsets = SITES_FIRST_DROPS | SITES_COMPARISON_LASTS},
     {.name = "dropped-filter",
      .write = write_items,
      .ends_well = filter_has_all,
