@@ -144,7 +144,8 @@ static void difference_mend(struct gf_site_hint *hint, enum gf_site_role role, b
         gf_site_hint_restart(hint, GF_SITE_SEND_FLOOR);
     else if (head->phase == GF_SITE_SEND_RECORDS && has_value && !is_replaced)
         gf_site_hint_restart(hint, GF_SITE_SEND_VALUE);
-    if (head->step != step && floor == GF_STAMP_NEVER)
+    /* The floor of dropped cells or marks stands for writes, and that of an epoch does not. */
+    if (head->step != step && (floor == GF_STAMP_NEVER || floor > hint->dropped_cells))
         attempt_begin(hint);
     if (head->phase != GF_SITE_SEND_RECORDS || head->sends_deadline)
         (void)gf_site_hint_close(hint);

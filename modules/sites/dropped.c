@@ -182,12 +182,12 @@ static bool floor_is_unconfirmed(const struct gf_site_hint *hint)
     const struct gf_site_head *head = &hint->head;
     const struct gf_site_cause *cause = &head->cause;
 
-    if (head->seen != GF_STAMP_NEVER)
+    if (head->seen != GF_STAMP_NEVER || head->attempt != 0)
         return false;
     if (head->phase == GF_SITE_SEND_FLOOR)
         return cause->expired_ms == 0 || cause->expired_stamp != GF_STAMP_NEVER ||
                cause->deleted_stamp != GF_STAMP_NEVER || hint->dropped_cells != GF_STAMP_NEVER;
-    return gf_stamp_is_of(head->floor, hint->key->site) && head->attempt == 0 &&
+    return gf_stamp_is_of(head->floor, hint->key->site) &&
            (head->phase == GF_SITE_SEND_END ||
             (head->phase == GF_SITE_SEND_VALUE && head->cursor != 0));
 }

@@ -235,3 +235,18 @@ Test(sites_overlay, a_dropped_first_copy_of_an_emptied_key_leaves_no_draft)
     both_answer("EXISTS k", ":0\r\n");
     cr_expect_null(gf_site_find(site_key(&b, KEY), GF_SITE_DRAFT));
 }
+
+/* The floor of an epoch spares what the other site has written since, and must not rise. */
+Test(sites_overlay, a_value_that_an_epoch_sends_and_drops_spares_later_writes)
+{
+    given("SADD k kept");
+    (void)exec_run(&b.exec, "SADD k stale");
+    a.key.epoch_ms = b.key.epoch_ms = a.exec.now_ms;
+    pass(1);
+    site_compare(&a, &b, KEY, GF_SITE_REPLACES_ALL);
+    run(&b, "SADD k new");
+    site_drop(&a, KEY);
+    site_settle(&a, &b);
+    site_compare(&a, &b, KEY, GF_SITE_REPLACES_ALL);
+    both_answer("SORT k ALPHA", "*2\r\n$4\r\nkept\r\n$3\r\nnew\r\n");
+}
