@@ -134,8 +134,10 @@ static void difference_mend(struct gf_site_hint *hint, enum gf_site_role role, b
     uint64_t floor = new_floor_of(hint, role), epoch = gf_stamp_at(hint->key->epoch_ms);
     uint64_t step = head->step;
 
-    if (has_value && head->deadline_stamp < epoch && epoch_floor(hint, role) != GF_STAMP_NEVER)
-        gf_site_hint_stamp_deadline(hint, gf_stamp_after(epoch, hint->key->site));
+    if (has_value && head->deadline_stamp < epoch && epoch_floor(hint, role) != GF_STAMP_NEVER) {
+        head->deadline_stamp = gf_stamp_after(epoch, hint->key->site);
+        head->sends_deadline = GF_SITE_DEADLINE_REPEATED;
+    }
     if (floor == hint->dropped_marks && epoch_floor(hint, role) == GF_STAMP_NEVER)
         gf_site_dropped_cover_marks(hint);
     if (floor > head->floor)

@@ -89,7 +89,7 @@ void gf_site_deadline_apply(struct gf_site_hint *hint, const struct gf_site_mess
 
     /* The sender may have forgotten it, with its own copy of the value. */
     if (object && deadline_ms != message->deadline_ms && message->version > 1)
-        hint->head.sends_deadline = true;
+        hint->head.sends_deadline = hint->head.sends_deadline ?: GF_SITE_DEADLINE_REPEATED;
     if (!object || gf_object_expire_ms(object) == deadline_ms)
         return;
     if (deadline_ms == 0) {

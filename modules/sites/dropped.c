@@ -192,6 +192,12 @@ static bool floor_is_unconfirmed(const struct gf_site_hint *hint)
             (head->phase == GF_SITE_SEND_VALUE && head->cursor != 0));
 }
 
+/* A repeated deadline must not become a new write. A comparison finds it if it differs. */
+static bool deadline_is_unconfirmed(const struct gf_site_head *head)
+{
+    return head->sends_deadline && head->sends_deadline != GF_SITE_DEADLINE_REPEATED;
+}
+
 static void record_drop(struct drop *drop, struct gf_bytes id)
 {
     struct gf_site_hint *hint = &drop->hint;
@@ -231,7 +237,7 @@ static bool head_is_needed(const struct drop *drop)
 
     return !drop->has_floor &&
            (head->floor != GF_STAMP_NEVER || gf_site_hint_marks_string(&drop->hint) ||
-            (head->deadline_stamp > GF_STAMP_OLD && !head->sends_deadline) ||
+            (head->deadline_stamp > GF_STAMP_OLD && !deadline_is_unconfirmed(head)) ||
             gf_site_find(drop->hint.key, GF_SITE_STAMPS));
 }
 
@@ -282,7 +288,7 @@ static void all_drop(struct drop *drop)
         item_add(drop, item_of(key, ITEM_FLOOR));
     else
         records_drop(drop);
-    if (head->sends_deadline && !(drop->has_floor && gf_site_find_key(key, GF_SITE_DATA)))
+    if (deadline_is_unconfirmed(head) && !(drop->has_floor && gf_site_find_key(key, GF_SITE_DATA)))
         item_add(drop, item_of(key, ITEM_DEADLINE));
     if (!drop->has_floor && head->cause.expired_ms != 0)
         item_add(drop, item_of(key, ITEM_EXPIRY));

@@ -16,6 +16,9 @@
 
 #define GF_SITE_PART_CELLS 256u /* of a message, as a rule */
 
+/* The deadline is to be sent, but no client has written it since it was confirmed or received. */
+#define GF_SITE_DEADLINE_REPEATED 2u
+
 /* What the next message holds. A *round* goes through these, and starts again at the records. */
 enum gf_site_phase {
     GF_SITE_SEND_RECORDS, /* unconfirmed cells */
@@ -42,7 +45,7 @@ struct gf_site_head {
     /* The deadline is a cell of its own. No floor erases it, and it outlasts the value. */
     uint64_t deadline_ms;
     uint64_t deadline_stamp;
-    uint64_t sends_deadline; /* 1: it is unconfirmed */
+    uint64_t sends_deadline; /* 1: it is unconfirmed; or GF_SITE_DEADLINE_REPEATED */
 
     uint64_t phase;    /* enum gf_site_phase */
     uint64_t cursor;   /* in that phase */

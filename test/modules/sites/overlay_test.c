@@ -245,8 +245,26 @@ Test(sites_overlay, a_value_that_an_epoch_sends_and_drops_spares_later_writes)
     pass(1);
     site_compare(&a, &b, KEY, GF_SITE_REPLACES_ALL);
     run(&b, "SADD k new");
+    run(&b, "EXPIRE k 1000");
     site_drop(&a, KEY);
     site_settle(&a, &b);
     site_compare(&a, &b, KEY, GF_SITE_REPLACES_ALL);
     both_answer("SORT k ALPHA", "*2\r\n$4\r\nkept\r\n$3\r\nnew\r\n");
+    both_answer("TTL k", ":1000\r\n");
+}
+
+/* A site repeats its deadline to one that has not shown it. */
+Test(sites_overlay, a_deadline_that_is_sent_again_and_dropped_is_no_new_write)
+{
+    given("SADD k old");
+    run(&b, "SADD k new");
+    cr_assert(gf_site_read(site_key(&b, KEY), &message, &receipt));
+    run(&a, "EXPIRE k 1000");
+    cr_assert(site_send(&a, &b));
+    (void)gf_site_merge(site_key(&a, KEY), gf_site_bytes(&message));
+    run(&b, "PERSIST k");
+    site_drop(&a, KEY);
+    site_settle(&a, &b);
+    site_compare(&a, &b, KEY, GF_SITE_MERGES);
+    both_answer("TTL k", ":-1\r\n");
 }
