@@ -206,10 +206,11 @@ static bool batch_is_over_limit(const struct gf_batch *batch)
            batch->capacity > CAPACITY_MIN;
 }
 
-/* With a holder it is booked, but has no memory behind it. */
 void gf_batch_clear(struct gf_batch *batch)
 {
-    if (GF_UNLIKELY(batch->holder != NULL || batch_is_over_limit(batch)))
+    bool is_hollow = batch->holder != NULL; /* it is booked, but has no memory behind it */
+
+    if (GF_UNLIKELY(is_hollow || batch_is_over_limit(batch)))
         gf_batch_deinit(batch);
     if (batch->size > batch->used_max)
         batch->used_max = batch->size;

@@ -2,6 +2,7 @@
 """A node at its maxmemory, with feeds, links and values on disk. test/mix/full.py mixes them."""
 
 import os
+import select
 import socket
 import subprocess
 import tempfile
@@ -228,6 +229,7 @@ class Requests(Case):
             list(map(step, writers))
         self.assertEqual([it for it in replies if it.is_error()][:1], [])
         self.assertEqual(len(replies), 3 * count * len(commands(0)))
+        return replies
 
     def test_long_requests_arrive_in_turn(self):
         self.start(*CACHE, "--maxmemory", 3 * LIMIT)
@@ -244,13 +246,38 @@ class Requests(Case):
     def test_a_request_with_several_long_words_has_one_turn(self):
         self.start(*CACHE, "--maxmemory", 2 * LIMIT)
         value = os.urandom(3 * MB)
-        self.write_together(30, lambda key: [("MSET", *(word for n in range(3) for word in (f"{key}:{n}", value)))])
-        self.check_peak(more=3 * LIMIT)   # word by word in turn they would hold 180 MB
+        self.write_together(20, lambda key: [("MSET", *(word for n in range(3) for word in (f"{key}:{n}", value)))])
+        self.check_peak(more=3 * LIMIT)   # word by word in turn they would hold 120 MB
 
     def test_a_transaction_with_several_long_words_has_one_turn(self):
         self.start(*CACHE, "--maxmemory", 2 * LIMIT)
         value = os.urandom(3 * MB)
-        self.write_together(30, lambda key: [("MULTI",), *(("SET", f"{key}:{n}", value) for n in range(3)), ("EXEC",)])
+        replies = self.write_together(
+            14, lambda key: [("MULTI",), *(("SET", f"{key}:{n}", value) for n in range(3)), ("EXEC",)])
+        self.assertEqual(replies.count(resp.array(*[resp.OK] * 3)), 3 * 14)
+
+    def test_a_client_whose_last_word_arrives_before_its_turn_is_read_again(self):
+        self.start(*CACHE, "--maxmemory", 2 * LIMIT, "--cores", 2)
+        for first in range(6):
+            self.write_together(30, lambda key: [("MULTI",), ("SET", f"{first}:{key}", bytes(300000 + 40000 * key)),
+                                                 ("SET", key, bytes(263000)), ("EXEC",)] * 2)
+
+    def test_a_transaction_that_goes_on_and_on_gives_up_its_turn(self):
+        self.start(*CACHE, "--maxmemory", 16 * LIMIT)
+        self.fill("key", 500, MB)   # with more room, nobody waits
+        other = self.enterContext(socket.create_connection(("127.0.0.1", self.server.port)))
+        word = ("SET", "queued", bytes(400000))
+        self.send([("MULTI",), *[word] * 100])   # more than the budget
+        sender = threading.Thread(target=other.sendall, args=(resp.encode(("SET", "other", bytes(8 * MB))),))
+        sender.start()
+        for _ in range(400):
+            self.send([word])
+            if select.select([other], [], [], 0.01)[0]:
+                break
+        else:
+            self.fail("the other client is not answered")
+        sender.join()
+        self.assertEqual(other.recv(5), b"+OK\r\n")
 
     def test_clients_that_stop_or_leave_in_a_long_request_hold_up_nobody(self):
         self.start(*CACHE)

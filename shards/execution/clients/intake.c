@@ -2,6 +2,7 @@
 #include "shards/execution/clients/intake.h"
 
 #include "core/alloc.h"
+#include "core/assert.h"
 #include "core/core.h"
 #include "shards/execution/clients/conn.h"
 #include "shards/execution/clients/conn_hooks.h"
@@ -11,6 +12,7 @@
 #define WORD_SIZE_MIN (256 << 10)
 #define LOOK_NS 50000000u
 #define RUNNING_LOOKS 10u
+#define TURN_LOOKS 20u             /* after which a further word goes to the end of the line */
 #define LOOK_SIZE_MIN (256u << 10) /* that must arrive in that time */
 
 struct gf_intake {
@@ -20,6 +22,7 @@ struct gf_intake {
     size_t word_offset;   /* in its request */
     uint64_t looked_size; /* gf_session.bytes_in at the last look */
     uint32_t looks_left;  /* once its request is under way; 0 before */
+    uint32_t turn_looks;  /* at which its words were arriving */
     bool is_queued;       /* its words have arrived, and wait for EXEC */
 };
 
@@ -39,6 +42,8 @@ static void look_fired(struct gf_timer *timer)
                !(conn->held && (conn->worker->attention & GF_ATTENTION_MEMORY))) {
         gf_passing_release(conn->worker, &intake->reservation);
         return;
+    } else {
+        intake->turn_looks++;
     }
     intake->looked_size = conn->session.bytes_in;
     gf_timer_start(conn->worker->core, timer, LOOK_NS);
@@ -53,7 +58,8 @@ static void reservation_done(struct gf_reservation *reservation)
     gf_core_defer_once(core, GF_PHASE_WORK, &intake->conn->resume);
 }
 
-/* The next in line would get in unasked, with as much as the receive buffers hold. */
+/* A connection fills all receive buffers before it can be stopped, so they are few while requests
+ * wait. */
 static void intake_reserve(struct gf_intake *intake, const struct gf_parser_resume *word)
 {
     struct gf_worker *worker = intake->conn->worker;
@@ -105,7 +111,7 @@ void gf_intake_follow(struct gf_conn *conn)
     if (conn->intake && conn->intake->is_queued)
         gf_intake_dispatched(conn); /* EXEC may have come */
     if (conn->intake && has_passed(conn, is_arriving)) {
-        if (is_arriving && is_collecting(conn->intake))
+        if (is_arriving && is_collecting(conn->intake) && conn->intake->turn_looks < TURN_LOOKS)
             intake_reserve(conn->intake, word);
         else
             gf_intake_end(conn);
@@ -114,7 +120,8 @@ void gf_intake_follow(struct gf_conn *conn)
         intake_begin(conn, word);
 }
 
-/* A request that waits for EXEC, or for another core, still has its memory. */
+/* A request that waits for EXEC, or for another core, still has its memory. One that has arrived
+ * before its turn leaves the line now: later, nothing would make its connection receive again. */
 void gf_intake_dispatched(struct gf_conn *conn)
 {
     struct gf_intake *intake = conn->intake;
@@ -123,7 +130,7 @@ void gf_intake_dispatched(struct gf_conn *conn)
                                                      (size_t)intake->reservation.size;
     if (intake->is_queued)
         return;
-    if (conn->requests_count == 0 || intake->reservation.size == 0)
+    if (conn->requests_count == 0 || intake->reservation.size == 0 || gf_intake_waits(conn))
         gf_intake_end(conn);
     else
         intake->looks_left = RUNNING_LOOKS;
@@ -131,6 +138,7 @@ void gf_intake_dispatched(struct gf_conn *conn)
 
 void gf_intake_answered(struct gf_conn *conn)
 {
+    GF_ASSERT(conn->intake->looks_left == 0 || !gf_intake_waits(conn));
     if (conn->intake->looks_left > 0 && conn->requests_count == 0)
         gf_intake_end(conn);
 }

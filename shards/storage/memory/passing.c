@@ -101,7 +101,7 @@ static bool is_over(const struct gf_worker *worker, int64_t budget)
            gf_usage_outsize(worker->server) > 0;
 }
 
-/* Not while a request is half there: its words look the same, and go only once the line moves. */
+/* Not while a request is half there: is_over takes its words for the log's copies. */
 static bool awaits_log(const struct gf_worker *worker, const struct gf_reservation *it,
                        const struct view *view)
 {
