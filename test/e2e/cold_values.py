@@ -92,6 +92,24 @@ class Guests(Node):
         self.assertEqual(self.figure("cold_blocking_reads"), 0)
 
 
+class Search(Node):
+    """It gives up while no value can go out. That must not outlast its cause."""
+
+    def check_writes_after(self, *commands):
+        self.start("512mb")
+        self.fill(range(4000))
+        for _ in range(8):
+            ask(self.client, [*commands, *(("SET", key, value_of(key)) for key in range(50))])
+            self.fill(range(4000))
+
+    def test_writes_are_accepted_right_after_a_transaction_that_had_locked_all_values(self):
+        self.check_writes_after(("MULTI",), ("DBSIZE",), ("BITOP", "OR", "all", *range(1000)), ("EXEC",))
+
+    def test_writes_are_accepted_after_a_script_for_which_all_values_went_out(self):
+        self.check_writes_after(("EVAL", "for _, key in ipairs(KEYS) do redis.call('SETRANGE', key, 0, ' ') end",
+                                 1000, *range(1000)))
+
+
 class Bounds(Node):
     """Three times the memory in one script, transaction or run of reads."""
     KEYS = range(1000)

@@ -14,6 +14,7 @@
 #include "core/reserve.h"
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/uses.h"
+#include "shards/storage/cold/offer.h"
 #include "shards/storage/cold/state.h"
 #include "shards/worker.h"
 
@@ -268,6 +269,8 @@ void gf_cold_keys_released(struct gf_worker *worker)
     struct gf_cold *cold = worker->cold;
     bool has_guests;
 
+    if (cold->credit <= 0 && cold->has_met_locks)
+        gf_cold_search_again(worker);
     gf_cold_file_lock(&cold->file);
     has_guests = !gf_list_empty(&cold->guests) || !gf_list_empty(&cold->longs.guests);
     gf_cold_file_unlock(&cold->file);

@@ -2,7 +2,8 @@
  *
  * A second evictor samples only keys whose values can go. Those may be rare among stubs and small
  * values, so the search lives on credit: each sample costs some, and each byte that goes out earns
- * some. Without credit, nothing can go out until the next tick.
+ * some. Without credit, nothing can go out until the next tick, unless the data grows or locks that
+ * the search has met are released.
  *
  * Locked values can fill the memory, even those of the write that asks for room. A client is then
  * refused, and can try again. A copy of another server would stop. So there the search is *held
@@ -348,6 +349,15 @@ static bool is_copying(const struct gf_worker *worker)
            !worker->memory_hooks->follows(worker);
 }
 
+static bool has_locked_partition(const struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        if (!gf_locks_let_tidy(&worker->locks, worker->owned[i]))
+            return true;
+    }
+    return false;
+}
+
 /* After a search. One may miss a few large values, so those since it last gave up count too. */
 static bool search_is_held_up(const struct gf_cold *cold)
 {
@@ -355,13 +365,8 @@ static bool search_is_held_up(const struct gf_cold *cold)
 
     if (!is_copying(worker) || gf_locks_idle(&worker->locks))
         return false;
-    if (cold->has_met_locks || (cold->is_held_up && worker->maxmemory.may_spill))
-        return true;
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        if (!gf_locks_let_tidy(&worker->locks, worker->owned[i]))
-            return true;
-    }
-    return false;
+    return cold->has_met_locks || (cold->is_held_up && worker->maxmemory.may_spill) ||
+           has_locked_partition(worker);
 }
 
 static bool node_is_held_up(const struct gf_worker *worker)
@@ -389,6 +394,20 @@ static enum gf_spill outgoing_state(struct gf_cold *cold)
                : GF_SPILL_BUSY;
 }
 
+/* Returns whether new data has paid for one more search. */
+static bool retry_pay(struct gf_cold *cold)
+{
+    int64_t size = gf_core_data_size(cold->worker->core);
+
+    if (size < cold->retried_size)
+        cold->retried_size = size;
+    if (size < cold->retried_size + RETRY_SIZE || atomic_load(&cold->worker->maxmemory.may_spill))
+        return false;
+    cold->retried_size = size;
+    cold->credit = cold->credit > 0 ? cold->credit : 1;
+    return true;
+}
+
 enum gf_spill gf_cold_spill(struct gf_worker *worker, uint64_t coldness_ms)
 {
     struct gf_cold *cold = worker->cold;
@@ -400,6 +419,7 @@ enum gf_spill gf_cold_spill(struct gf_worker *worker, uint64_t coldness_ms)
     if (gf_cold_guests_leave(cold))
         return GF_SPILL_DONE;
     evictor_renew(cold);
+    (void)retry_pay(cold); /* the credit tells */
     state = cold->credit > 0 ? gf_cold_file_state(cold) : GF_SPILL_NONE;
     is_held_up = cold->is_held_up && cold->credit <= 0;
     cold->coldness_ms = coldness_ms;
@@ -409,6 +429,7 @@ enum gf_spill gf_cold_spill(struct gf_worker *worker, uint64_t coldness_ms)
     } else if (state == GF_SPILL_DONE) {
         state = search(cold, STEP_SIZE) ? GF_SPILL_BUSY : GF_SPILL_DONE;
         is_held_up = search_is_held_up(cold);
+        cold->has_met_locks |= cold->credit <= 0 && has_locked_partition(worker);
     }
     cold->file.store.is_full = state == GF_SPILL_FULL;
     if (state == GF_SPILL_FULL)
@@ -432,16 +453,8 @@ void gf_spill_expect(struct gf_cold *cold)
 
 void gf_spill_retry(struct gf_cold *cold)
 {
-    struct gf_worker *worker = cold->worker;
-    int64_t size = gf_core_data_size(worker->core);
-
-    if (size < cold->retried_size)
-        cold->retried_size = size;
-    if (size < cold->retried_size + RETRY_SIZE || atomic_load(&worker->maxmemory.may_spill))
-        return;
-    cold->retried_size = size;
-    cold->credit = cold->credit > 0 ? cold->credit : 1;
-    (void)gf_cold_spill(worker, 0);
+    if (retry_pay(cold))
+        (void)gf_cold_spill(cold->worker, 0);
 }
 
 /* Half the idle time of the values that go out: with all of it, even reads of ten times the memory

@@ -77,7 +77,7 @@ struct gf_cold {
     struct gf_stall stall;
     struct gf_warming warming;
     struct gf_list offers;   /* gf_cold_offer.link */
-    int64_t retried_size;    /* the least data in memory since gf_spill_retry last searched */
+    int64_t retried_size;    /* the least data in memory since new data last paid for a search */
     struct gf_fetch rewrite; /* gf_cold_rewrite_fetch */
     struct gf_extents extents;
     struct gf_extent_cache cache;
@@ -111,7 +111,7 @@ struct gf_cold {
     int64_t credit;          /* bytes that have gone out, less the cost of the search for them */
     double last_use_ms;      /* moving mean of the values that went out */
     bool is_awaited;         /* memory waits for the file, or for locks */
-    bool has_met_locks;      /* the present search has passed over a value for its lock */
+    bool has_met_locks;      /* the last search has passed over values for their locks */
     _Atomic bool is_held_up; /* gf_cold_is_held_up; any core reads it */
     struct gf_buf payload;   /* of the value that goes out */
 
