@@ -164,12 +164,17 @@ class Bounds(Node):
 
 
 class File(Node):
-    def test_cleaning_keeps_every_value_and_copies_little(self):
-        self.start("64mb")
+    def fill_two_thirds(self):
+        """Returns the number of keys."""
         count = 0
         while self.figure("cold_used_bytes") < 0.65 * self.figure("cold_file_bytes"):
             self.fill(range(count, count + 200))
             count += 200
+        return count
+
+    def test_cleaning_keeps_every_value_and_copies_little(self):
+        self.start("64mb")
+        count = self.fill_two_thirds()
         chance, versions = random.Random(1), {}
         for version in range(1, 20):
             keys = chance.sample(range(count), 1000)
@@ -182,13 +187,25 @@ class File(Node):
     def test_a_command_goes_on_when_its_own_keys_keep_the_cleaner_from_making_room(self):
         """It has locked a value in every segment, and needs more room than the free segments have."""
         self.start("64mb", "--cores", 1)
-        count, chance = 0, random.Random(1)
-        while self.figure("cold_used_bytes") < 0.65 * self.figure("cold_file_bytes"):
-            self.fill(range(count, count + 200))
-            count += 200
+        count, chance = self.fill_two_thirds(), random.Random(1)
         for _ in range(3):
             self.assertEqual(set(self.fill(chance.sample(range(count), 4000))), {b"OK"})
             self.assertEqual(self.ask([("BITOP", "OR", "all", *chance.sample(range(count), 1000))]), [SIZE])
+        self.assertEqual(self.wrong(range(count)), {})
+        self.assertEqual(self.figure("cold_blocking_reads"), 0)
+
+    def test_writes_go_on_while_a_script_has_locked_keys_all_over_the_file(self):
+        self.start("160mb", "--busy-reply-threshold", 600000)
+        count = self.fill_two_thirds()
+        others = [key for key in range(count) if key % 40]
+        with self.server.client(60) as holder:
+            holder.send("EVAL", "for _, key in ipairs(ARGV) do redis.call('EXISTS', key) end while true do end",
+                        1, "own", *range(0, count, 40))
+            try:
+                self.assertEqual(set(self.fill(random.Random(1).choices(others, k=12000))), {b"OK"})
+            finally:
+                self.ask([("SCRIPT", "KILL")])
+            self.assertIn("killed", str(holder.read()))
         self.assertEqual(self.wrong(range(count)), {})
         self.assertEqual(self.figure("cold_blocking_reads"), 0)
 

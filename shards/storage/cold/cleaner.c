@@ -4,10 +4,11 @@
  *         await read(window)
  *         for each record in it: if its key's stub has this place, await room; append; repoint
  *
- * A record whose key is locked stays. While free segments are scarce, the cleaner goes over the
- * same segment again after a moment; otherwise its turn comes again later. If that has used up all
- * free segments, the values of one segment a tick go to memory instead. With a locked key in every
- * segment it frees none, until their holder goes on (stall.c).
+ * A record stays if its partition is lent or locked as a whole, or if the command that has locked
+ * its key may be reading it. While free segments are scarce, the cleaner goes over the same segment
+ * again after a moment; otherwise its turn comes again later. If that has used up all free
+ * segments, the values of one segment a tick go to memory instead. With such a record in every
+ * segment it frees none, until the holder of the locks goes on (stall.c).
  *
  * Failure: what cannot be read or is damaged stays where it is. A command that needs it finds out.
  *
@@ -171,7 +172,7 @@ static const char *window_get(struct gf_cold *cold, uint64_t size)
 static struct gf_object *stub_find(const struct gf_cold *cold, uint64_t place,
                                    struct gf_cold_key key, struct gf_keyspace **ret_keyspace)
 {
-    for (uint32_t form = 0; key.is_free && form < GF_COLD_FORMS; form++) {
+    for (uint32_t form = 0; form < GF_COLD_FORMS; form++) {
         struct gf_keyspace *const *databases = gf_cold_databases(cold->worker, key.partition, form);
 
         for (uint32_t i = 0; databases && i < cold->databases.count; i++) {
@@ -187,12 +188,26 @@ static struct gf_object *stub_find(const struct gf_cold *cold, uint64_t place,
     return NULL;
 }
 
+/* Every fetched record pins its segment, and so does the cleaner. */
+static bool segment_has_readers(const struct gf_cold *cold)
+{
+    bool has_readers;
+
+    gf_cold_file_lock(&cold->file);
+    has_readers = cold->cleaner.segment->pins > 1;
+    gf_cold_file_unlock(&cold->file);
+    return has_readers;
+}
+
+/* The stub of a locked key may get another place, but no value: a paused command may point to it.
+ * A load finds a fetched record by its place, and would block if that had changed. */
 static void record_rescue(struct gf_cold *cold, uint64_t place, struct gf_cold_record record,
                           bool has_room)
 {
     struct gf_cold_key key = gf_cold_key_of(cold->worker, record.key);
     struct gf_keyspace *keyspace;
-    struct gf_object *stub = stub_find(cold, place, key, &keyspace);
+    bool may_touch = key.is_free || (has_room && !segment_has_readers(cold));
+    struct gf_object *stub = may_touch ? stub_find(cold, place, key, &keyspace) : NULL;
     struct gf_value value;
 
     if (stub && has_room) {
