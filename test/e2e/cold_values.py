@@ -209,6 +209,20 @@ class File(Node):
         self.assertEqual(self.wrong(range(count)), {})
         self.assertEqual(self.figure("cold_blocking_reads"), 0)
 
+    def check_long_list_after(self, *command):
+        """In one transaction with the command, LREM changes every block, while few segments are free."""
+        self.start("200mb", "--cores", 1)
+        for _ in range(60):
+            self.ask([("RPUSH", "list", *("%1000d" % i if i % 8 else "x" for i in range(1000)))])
+        self.fill(random.Random(1).choices(range(self.fill_two_thirds()), k=12000))
+        answers = self.ask([("MULTI",), command, ("LREM", "list", 0, "x"), ("EXEC",), ("LINDEX", "list", 875 * 30)])
+        self.assertEqual([answers[-2][1], answers[-1]], [7500, b"%1000d" % 1])
+
+    def test_a_long_list_goes_back_to_disk_beside_values_that_were_read_all_over_the_file(self):
+        self.check_long_list_after("BITOP", "OR", "all", *range(0, 10000, 10))
+        if not SANITIZED:
+            self.assertLess(peak_of(self.server), 60 << 20)
+
     def test_a_command_goes_on_when_only_its_own_large_value_could_make_room(self):
         self.start("128mb", "--cores", 1)
         self.fill(range(3000))

@@ -77,6 +77,20 @@ bool gf_cleaner_start(struct gf_cold *cold)
     return true;
 }
 
+bool gf_cleaner_wants(const struct gf_cold *cold, uint64_t place)
+{
+    const struct gf_cold_file *file = &cold->file;
+    const struct gf_cold_segment *it =
+        &file->segments[gf_cold_place_offset(place) / file->segment_size];
+    bool wants;
+
+    gf_cold_file_lock(file);
+    wants = file->free_count < FREE_WANTED &&
+            (it->live_size == 0 || it == cold->cleaner.segment || it->rest_ticks > 0);
+    gf_cold_file_unlock(file);
+    return wants;
+}
+
 static void window_drop(struct gf_cleaner *cleaner)
 {
     gf_free(GF_MEMORY_BUFFERS, cleaner->read.data);

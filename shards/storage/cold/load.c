@@ -5,6 +5,9 @@
  * the stub comes back without a write. So a scan neither wears the disk nor pushes hot values out,
  * and nobody has to tell this file whether a command has changed the value.
  *
+ * A guest's record pins its segment, and a command may have guests in all of them. So a locked
+ * guest gives up a record that is in the cleaner's way, and goes out later like any other value.
+ *
  * Failure: a cache without a log loses the key. Any other node ends, since its log has the value.
  * A lack of memory is no failure: the value is made from the reserve (core/reserve.h), as a guest.
  */
@@ -253,6 +256,13 @@ static void guest_leave(const struct gf_cold_read *guest, struct gf_cold_key key
     }
 }
 
+/* With a full file, its value could not go out again. */
+static bool guest_is_in_the_way(const struct gf_cold_read *guest)
+{
+    return gf_cleaner_wants(guest->cold, guest->place) &&
+           gf_cold_room_size(guest->cold->worker) >= gf_stub_place_size(guest->place);
+}
+
 static struct gf_cold_read *guest_pop(struct gf_cold *cold)
 {
     struct gf_link *link;
@@ -300,14 +310,16 @@ bool gf_cold_guests_leave(struct gf_cold *cold)
     gf_list_init(&busy);
     for (uint32_t i = 0; i < STEP_GUESTS && size < STEP_SIZE && (guest = guest_pop(cold)); i++) {
         struct gf_cold_key key = gf_cold_key_of(cold->worker, guest->record.key);
+        bool is_free = key.is_free || gf_cold_is_second(cold->worker, key.partition, guest->host);
 
-        if (!key.is_free && !gf_cold_is_second(cold->worker, key.partition, guest->host)) {
+        if (!is_free && !guest_is_in_the_way(guest)) {
             gf_list_push_back(&busy, &guest->link);
             busy_count++;
             continue;
         }
         size += gf_stub_place_size(guest->place);
-        guest_leave(guest, key);
+        if (is_free)
+            guest_leave(guest, key);
         gf_cold_read_release(guest);
     }
     gf_cold_file_lock(&cold->file);

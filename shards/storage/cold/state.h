@@ -232,3 +232,6 @@ void gf_warming_deinit(struct gf_warming *warming);
 /* gf_cleaner_start - if few segments are free. Returns whether the cleaner is at work. */
 bool gf_cleaner_start(struct gf_cold *cold);
 void gf_cleaner_step(struct gf_cold *cold);
+
+/* gf_cleaner_wants - few segments are free, and pins keep that of this place from being one. */
+bool gf_cleaner_wants(const struct gf_cold *cold, uint64_t place);
