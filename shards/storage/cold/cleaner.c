@@ -77,6 +77,13 @@ bool gf_cleaner_start(struct gf_cold *cold)
     return true;
 }
 
+bool gf_cleaner_reads_new_segment(const struct gf_cold *cold)
+{
+    const struct gf_cleaner *cleaner = &cold->cleaner;
+
+    return cleaner->is_reading && cleaner->repeats == 0 && cleaner->segment->rest_ticks == 0;
+}
+
 bool gf_cleaner_wants(const struct gf_cold *cold, uint64_t place)
 {
     const struct gf_cold_file *file = &cold->file;

@@ -3,7 +3,10 @@
  * A command waits for room while it holds its locks, and these can be what keeps the room back: the
  * only value that could go out is its own, or the cleaner meets one of its records in every
  * segment. So a wait *stalls* when it has lasted for some ticks in which nothing was written. The
- * command then goes on above the limit. A slow disk is no stall, since its writes are in flight.
+ * command then goes on above the limit.
+ *
+ * A slow disk is no stall: a write is in flight, or a read of the cleaner. Only its first pass over
+ * a segment counts, since it repeats those that locks keep it from freeing.
  */
 #include "shards/server.h"
 #include "shards/storage/cold/state.h"
@@ -14,10 +17,11 @@
 void gf_stall_tick(struct gf_cold *cold)
 {
     struct gf_stall *stall = &cold->stall;
-    bool writes = cold->file.writing_count > 0 || cold->file.writes != stall->writes_seen;
+    bool has_progress = cold->file.writing_count > 0 || cold->file.writes != stall->writes_seen ||
+                        gf_cleaner_reads_new_segment(cold);
 
     stall->writes_seen = cold->file.writes;
-    stall->quiet_ticks = writes ? 0 : stall->quiet_ticks + 1;
+    stall->quiet_ticks = has_progress ? 0 : stall->quiet_ticks + 1;
     stall->waited_ticks = stall->has_waiter ? stall->waited_ticks + 1 : 0;
     stall->has_waiter = false;
     atomic_store_explicit(&cold->worker->maxmemory.is_spilling, stall->quiet_ticks < STALL_TICKS,

@@ -52,7 +52,7 @@ struct gf_cleaner {
 
 struct gf_stall {
     uint64_t writes_seen;  /* gf_cold_file.writes at the last tick */
-    uint64_t quiet_ticks;  /* in a row, without a write to the file */
+    uint64_t quiet_ticks;  /* in a row, without progress in the file */
     uint64_t waited_ticks; /* in a row, in which somebody wanted to wait for room */
     bool has_waiter;       /* in this tick */
 };
@@ -232,6 +232,9 @@ void gf_warming_deinit(struct gf_warming *warming);
 /* gf_cleaner_start - if few segments are free. Returns whether the cleaner is at work. */
 bool gf_cleaner_start(struct gf_cold *cold);
 void gf_cleaner_step(struct gf_cold *cold);
+
+/* gf_cleaner_reads_new_segment - it awaits a read, in its first pass over that segment. */
+bool gf_cleaner_reads_new_segment(const struct gf_cold *cold);
 
 /* gf_cleaner_wants - few segments are free, and pins keep that of this place from being one. */
 bool gf_cleaner_wants(const struct gf_cold *cold, uint64_t place);
