@@ -223,6 +223,21 @@ class File(Node):
         if not SANITIZED:
             self.assertLess(peak_of(self.server), 60 << 20)
 
+    def test_a_command_on_a_long_list_goes_on_when_its_transaction_has_locked_all_keys(self):
+        self.check_long_list_after("DBSIZE")
+
+    def test_transactions_and_scripts_go_on_when_they_have_locked_values_all_over_the_file(self):
+        self.start("128mb")
+        count, chance = self.fill_two_thirds(), random.Random(1)
+        keys = range(0, count, 15)
+        for commands in ([("MULTI",), *(("SETRANGE", key, 0, " ") for key in keys), ("EXEC",)],
+                         [("MULTI",), ("DBSIZE",), ("BITOP", "OR", "all", *keys), ("EXEC",)],
+                         [("EVAL", "for _, key in ipairs(KEYS) do redis.call('SETRANGE', key, 0, ' ') end", len(keys), *keys)]):
+            self.fill(chance.sample(range(count), 6000))
+            self.ask(commands)
+        self.assertEqual(self.wrong(range(count)), {})
+        self.assertEqual(self.figure("cold_blocking_reads"), 0)
+
     def test_a_command_goes_on_when_only_its_own_large_value_could_make_room(self):
         self.start("128mb", "--cores", 1)
         self.fill(range(3000))
