@@ -3,8 +3,10 @@
  *
  * A connection reserves the rest of such a word (memory/passing.h), and is not read meanwhile. It
  * gives that back when the request is answered or has run for half a second, or when its client
- * sends too slowly to make others wait. For a second, further words of the same request or transaction
- * are added to the reservation, and go first: the earlier ones stay in memory until the last has come.
+ * sends too slowly to make others wait.
+ *
+ * For a second, further words of the same request or transaction are added to the reservation, and
+ * go first: the earlier ones stay in memory until the last has come.
  */
 #pragma once
 
