@@ -109,7 +109,7 @@ e2e_test(cluster_encryption_lines cluster_encryption 300 asan -k one_leader -k e
 e2e_once(cluster_joints  300 "asan;tsan")
 e2e_once(cluster_followers 600 release)
 e2e_once(cold_spread     300 release)
-e2e_once(cold_log        300 release --cores 2)
+e2e_once(cold_log        300 release --cores 2 NEEDS slow_disk)
 e2e_once(cold_commands   300 release)
 e2e_once(cold_values     300 release --cores 2)
 e2e_once(cold_large      600 release)

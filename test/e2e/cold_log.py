@@ -5,9 +5,13 @@ GF_COLD_MB=64 GF_COLD_KEYS=84000 makes the data ten times maxmemory."""
 
 import glob
 import os
+import pathlib
+import random
 import shutil
 import tempfile
+import time
 import unittest
+from unittest import mock
 
 from backup_cuts import tool_line
 from cluster_nodes import Cluster, Node
@@ -15,7 +19,7 @@ from cold_values import value_of
 from spread_load import ask
 from spread_nodes import Spread, info
 from support import following
-from support.fixture import eventually, run, shell
+from support.fixture import binary, eventually, run, shell
 from support.resp import Closed
 from support.server import SANITIZED, free_port
 
@@ -167,6 +171,28 @@ class Single(Case):
         self.until(lambda: following.info(replica)["source_state"] == "following")
         self.assertEqual(replica.call("GET", "large"), following.call(redis, "GET", "large"))
         self.assertEqual(figure(replica, "cold_blocking_reads"), 0)
+
+
+@unittest.skipIf(SANITIZED, "a sanitizer's library must be loaded first")
+class SlowDisk(Case):
+    def test_a_start_waits_while_the_cleaner_reads(self):
+        node = Node(free_port(3), ("--maxmemory", "32mb", "--cold-size", "200mb", "--durability", "async",
+                                   "--io-driver", "epoll", *FEW), cores=1)
+        self.addCleanup(node.discard)
+        node.start()
+        self.until(node.is_ready)
+        keys = [*range(17000), *random.Random(1).sample(range(17000), 15000)]   # leaves holes all over the file
+        send(node, (("SET", key, value_of(key)) for key in keys))
+        node.end()
+        slow = pathlib.Path(node.directory, "slow-cold")
+        slow.touch()
+        with mock.patch.dict(os.environ, LD_PRELOAD=os.path.join(os.path.dirname(binary()), "test/module/slow_disk.so")):
+            node.start()
+        time.sleep(6)   # for several slow reads; INFO counts none during a start
+        slow.unlink()
+        self.until(node.is_ready)
+        self.assertNotIn("fits neither", node.log())
+        self.assertLess(node.peak_rss_bytes(), 40 << 20)
 
 
 class Copies(Case):
