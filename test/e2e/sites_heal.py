@@ -2,6 +2,7 @@
 """A site dies or is cut off, the other goes on, and the link heals: docs/sites.md#when-a-site-dies."""
 
 import re
+import time
 import shutil
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
@@ -97,6 +98,20 @@ class DeadSite(SitesCase):
         west.start()
         heal(east, west)
         self.assertEqual(east.ask("SCARD", "s:k"), 210000)
+
+    def test_a_slow_link_drops_nothing_while_no_write_waits(self):
+        """The hints of west fill up with what it must send back behind its large value."""
+        east, west = self.site(), self.site(*LIMIT)
+        link(east, west)
+        west.ask("SADD", "large", *range(100000))
+        deliver(east, west)
+        east.gateway.hear = lambda data: time.sleep(len(data) / 200000)
+        before = hints(west, "delivered")
+        west.ask("RENAME", "large", "s:k")
+        self.assertTrue(eventually(lambda: hints(west, "delivered") > before + 2, 60, 0))
+        east.ask("SADD", "s:k", *(f"new:{i}" for i in range(5000)))
+        heal(east, west)
+        self.assertEqual((hints(west, "dropped"), east.ask("SCARD", "s:k")), (0, 105000))
 
     def test_the_second_site_survives_too(self):
         west, east = self.pair(*LIMIT)

@@ -131,6 +131,7 @@ enum gf_admission_verdict gf_hints_mode_check_room(struct gf_admission *a)
     }
     if (a->command->more_flags & GF_EDITS_HINTS) /* only a merge grows, and makes feeds' hints */
         needed &= a->command->flags & GF_GROWS ? GF_ALL_FEEDS : 0;
+    gf_survey_note_want(a->worker, needed);
     if (needed & gf_survey_stuck(a->worker)) {
         gf_obstacle_note(a->worker, GF_OBSTACLE_HINTS); /* EXEC wraps the error */
         gf_reply_error(a->reply, GF_MSG_HINTS_FULL);

@@ -23,6 +23,7 @@
 #define OUTRUN_TICKS 3u
 #define STUCK_NS UINT64_C(1500000000)
 #define AWAY_NS UINT64_C(3000000000)
+#define WANTED_NS UINT64_C(2000000000) /* a write that waits asks again far sooner */
 #define FAILING_AWAY_NS UINT64_C(500000000)
 
 /* The last sight of one destination's hints in one partition, which may be lent at a tick. */
@@ -49,7 +50,7 @@ struct tally {
     int64_t node_size;        /* at the last tick */
     int64_t backlog_size;     /* at the last tick without a wait for it: it may stay so large */
     uint32_t outrun_ticks;    /* in a row, at which it was larger */
-    uint64_t moved_ns;        /* when that was last under the limit, or had fallen */
+    uint64_t moved_ns;        /* when that was last under the limit, had fallen, or was harmless */
     uint64_t delivered_count; /* at the last tick */
     uint64_t delivered_ns;    /* when that last rose, or this core had no hints */
 };
@@ -142,6 +143,23 @@ uint32_t gf_survey_stuck(const struct gf_worker *worker)
         set |= (uint32_t)(worker->core->now_ns > survey->tallies[i].moved_ns + patience_ns) << i;
     }
     return set & gf_survey_full(worker);
+}
+
+void gf_survey_note_want(struct gf_worker *worker, uint32_t needed)
+{
+    if (needed >> GF_SITE_INDEX & 1 && gf_survey_full(worker) >> GF_SITE_INDEX & 1)
+        gf_figure_store(&worker->server->site_wanted_ns, worker->core->now_ns);
+}
+
+/* A drop can cost the other site its writes, so it needs a reason. Hints also grow without clients,
+ * by what is merged while a large value is being sent. */
+static bool site_backlog_is_harmless(const struct gf_worker *worker)
+{
+    uint64_t now_ns = worker->core->now_ns;
+
+    return now_ns < gf_figure_load(&worker->server->site_delivered_ns) + AWAY_NS &&
+           now_ns > gf_figure_load(&worker->server->site_wanted_ns) + WANTED_NS &&
+           !gf_maxmemory_is_exceeded(worker);
 }
 
 bool gf_survey_site_is_away(const struct gf_worker *worker)
@@ -333,6 +351,7 @@ static void tally_tick(struct tally *tally)
     struct gf_worker *worker = tally->worker;
     struct gf_hint_figures *figures = &worker->hints->figures[tally->index];
     int64_t size_before = tally->node_size;
+    bool is_site = tally->index == GF_SITE_INDEX;
 
     if (gf_hints_destination(worker, tally->index)) {
         tally_walk(tally);
@@ -343,7 +362,10 @@ static void tally_tick(struct tally *tally)
     tally_publish(tally, (int64_t)figures->size);
     tally->node_size = node_size(worker, tally->index);
     backlog_follow(tally);
-    if (tally->node_size < size_before || !(gf_survey_full(worker) >> tally->index & 1))
+    if (is_site && figures->delivered_count != tally->delivered_count)
+        gf_figure_store(&worker->server->site_delivered_ns, worker->core->now_ns);
+    if (tally->node_size < size_before || !(gf_survey_full(worker) >> tally->index & 1) ||
+        (is_site && site_backlog_is_harmless(worker)))
         tally->moved_ns = worker->core->now_ns;
     if (figures->keys_count == 0 || figures->delivered_count != tally->delivered_count)
         tally->delivered_ns = worker->core->now_ns;

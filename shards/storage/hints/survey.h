@@ -47,8 +47,10 @@ uint32_t gf_survey_stuck(const struct gf_worker *worker);
 
 /* gf_survey_site_is_away - hints of this core wait, and the other site has taken none for 3 s; or
  * for half a second, and the last round has failed. Or it takes too few: the hints have been full
- * for 3 s, without getting smaller. */
+ * for 3 s, without getting smaller, while writes wanted room or memory was short.
+ * gf_survey_note_want - a write would make hints for these destinations. */
 bool gf_survey_site_is_away(const struct gf_worker *worker);
+void gf_survey_note_want(struct gf_worker *worker, uint32_t needed);
 
 /* A core's *sequence* numbers the calls of SITE.WAIT, which must not depend on clocks. Its high
  * bits are random, so that the numbers of another core or process are told apart.
