@@ -100,11 +100,11 @@ class States:
     def leave_out(self, *names):
         self.attempts = [it for it in self.attempts if it.name not in names]
 
-    def send(self, *first):
+    def send(self, *first, patience_s=60):
         """Each attempt has a connection of its own, because some commands change it, and some wait."""
         sent = []
         for attempt in self.attempts[:BACKLOG if self.node.paused else None]:
-            client = self.enterContext(self.node.client(60))
+            client = self.enterContext(self.node.client(patience_s))
             client.send_raw(b"".join(map(resp.encode, [*first, *FORMS[attempt.form](attempt.words), *ENDING])))
             sent.append((attempt, client))
         return sent
@@ -170,7 +170,7 @@ class States:
     def test_stopping(self):
         random.Random(1).shuffle(self.attempts)
         self.node.pause()
-        sent = self.send()
+        sent = self.send(patience_s=120)   # a node that cannot hand over its keys stays for 20 election timeouts: 60 s
         self.node.process.terminate()
         self.node.resume()
         self.receive(sent)
