@@ -112,7 +112,6 @@ struct gf_server {
     _Atomic int64_t hint_sizes[GF_DESTINATIONS_MAX]; /* bytes, of all cores (hints/survey.h) */
     _Atomic uint64_t hints_flowed_ns[GF_DESTINATIONS_MAX]; /* when they last fell, or were few */
     _Atomic int64_t stream_sizes[GF_DESTINATIONS_MAX]; /* ... and in memory of each feed's stream */
-    _Atomic uint64_t site_delivered_ns;                /* when the other site last took a hint */
     _Atomic uint64_t site_wanted_ns; /* when a write last found no room for its hint */
     struct gf_intents intents;
     struct gf_epochs epochs;               /* of all logs                                      */

@@ -2,9 +2,9 @@
 """A site dies or is cut off, the other goes on, and the link heals: docs/sites.md#when-a-site-dies."""
 
 import re
-import time
 import shutil
 import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from site_nodes import PREFIX, SitesCase, contents, cut, deliver, link, link_to, settle
@@ -110,6 +110,9 @@ class DeadSite(SitesCase):
         west.ask("RENAME", "large", "s:k")
         self.assertTrue(eventually(lambda: hints(west, "delivered") > before + 2, 60, 0))
         east.ask("SADD", "s:k", *(f"new:{i}" for i in range(5000)))
+        self.assertTrue(eventually(lambda: hints(west, "bytes") > 65536, 60))
+        with cut(east):
+            time.sleep(3.5)   # as in one long round
         heal(east, west)
         self.assertEqual((hints(west, "dropped"), east.ask("SCARD", "s:k")), (0, 105000))
 

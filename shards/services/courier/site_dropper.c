@@ -27,9 +27,12 @@ static bool hints_exceed(const struct gf_worker *worker, uint64_t parts)
            gf_survey_above(worker, gf_survey_limit(worker) / 16 * parts) >> GF_SITE_INDEX;
 }
 
+/* A drop can cost the other site its writes, so silence is not enough: a round on a slow link takes
+ * seconds. */
 bool gf_site_dropper_has_work(const struct gf_worker *worker)
 {
-    return gf_survey_site_is_away(worker) && hints_exceed(worker, BEGIN_PARTS);
+    return gf_survey_site_is_away(worker) && !gf_survey_site_may_lag(worker) &&
+           hints_exceed(worker, BEGIN_PARTS);
 }
 
 static size_t hint_weigh(const struct gf_pickup *pickup, const struct gf_object *hint)

@@ -50,7 +50,7 @@ struct tally {
     int64_t node_size;        /* at the last tick */
     int64_t backlog_size;     /* at the last tick without a wait for it: it may stay so large */
     uint32_t outrun_ticks;    /* in a row, at which it was larger */
-    uint64_t moved_ns;        /* when that was last under the limit, had fallen, or was harmless */
+    uint64_t moved_ns;        /* when that was last under the limit, had fallen, or could lag */
     uint64_t delivered_count; /* at the last tick */
     uint64_t delivered_ns;    /* when that last rose, or this core had no hints */
 };
@@ -151,14 +151,10 @@ void gf_survey_note_want(struct gf_worker *worker, uint32_t needed)
         gf_figure_store(&worker->server->site_wanted_ns, worker->core->now_ns);
 }
 
-/* A drop can cost the other site its writes, so it needs a reason. Hints also grow without clients,
- * by what is merged while a large value is being sent. */
-static bool site_backlog_is_harmless(const struct gf_worker *worker)
+bool gf_survey_site_may_lag(const struct gf_worker *worker)
 {
-    uint64_t now_ns = worker->core->now_ns;
-
-    return now_ns < gf_figure_load(&worker->server->site_delivered_ns) + AWAY_NS &&
-           now_ns > gf_figure_load(&worker->server->site_wanted_ns) + WANTED_NS &&
+    return !worker->hints->figures[GF_SITE_INDEX].error[0] &&
+           worker->core->now_ns > gf_figure_load(&worker->server->site_wanted_ns) + WANTED_NS &&
            !gf_maxmemory_is_exceeded(worker);
 }
 
@@ -351,7 +347,6 @@ static void tally_tick(struct tally *tally)
     struct gf_worker *worker = tally->worker;
     struct gf_hint_figures *figures = &worker->hints->figures[tally->index];
     int64_t size_before = tally->node_size;
-    bool is_site = tally->index == GF_SITE_INDEX;
 
     if (gf_hints_destination(worker, tally->index)) {
         tally_walk(tally);
@@ -362,10 +357,8 @@ static void tally_tick(struct tally *tally)
     tally_publish(tally, (int64_t)figures->size);
     tally->node_size = node_size(worker, tally->index);
     backlog_follow(tally);
-    if (is_site && figures->delivered_count != tally->delivered_count)
-        gf_figure_store(&worker->server->site_delivered_ns, worker->core->now_ns);
     if (tally->node_size < size_before || !(gf_survey_full(worker) >> tally->index & 1) ||
-        (is_site && site_backlog_is_harmless(worker)))
+        (tally->index == GF_SITE_INDEX && gf_survey_site_may_lag(worker)))
         tally->moved_ns = worker->core->now_ns;
     if (figures->keys_count == 0 || figures->delivered_count != tally->delivered_count)
         tally->delivered_ns = worker->core->now_ns;

@@ -47,9 +47,13 @@ uint32_t gf_survey_stuck(const struct gf_worker *worker);
 
 /* gf_survey_site_is_away - hints of this core wait, and the other site has taken none for 3 s; or
  * for half a second, and the last round has failed. Or it takes too few: the hints have been full
- * for 3 s, without getting smaller, while writes wanted room or memory was short.
- * gf_survey_note_want - a write would make hints for these destinations. */
+ * for 3 s without getting smaller, and the site may not lag. */
 bool gf_survey_site_is_away(const struct gf_worker *worker);
+
+/* gf_survey_site_may_lag - its hints can stay, however many they are: this core's last round has
+ * not failed, no write waits for room among them, and memory is not short.
+ * gf_survey_note_want - a write would make hints for these destinations. */
+bool gf_survey_site_may_lag(const struct gf_worker *worker);
 void gf_survey_note_want(struct gf_worker *worker, uint32_t needed);
 
 /* A core's *sequence* numbers the calls of SITE.WAIT, which must not depend on clocks. Its high
