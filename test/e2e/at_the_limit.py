@@ -234,7 +234,7 @@ class Requests(Case):
     def test_long_requests_arrive_in_turn(self):
         self.start(*CACHE, "--maxmemory", 3 * LIMIT)
         value = os.urandom(12 * MB)
-        self.write_together(20, lambda key: [("SET", key, value)])
+        self.assertEqual(self.write_together(20, lambda key: [("SET", key, value)]), [resp.OK] * 60)
         self.check_peak(more=3.3 * LIMIT)   # at once they would take 240 MB beside the values
 
     def test_requests_that_wait_for_their_turn_hold_little(self):

@@ -189,6 +189,7 @@ class SlowDisk(Case):
         with mock.patch.dict(os.environ, LD_PRELOAD=os.path.join(os.path.dirname(binary()), "test/module/slow_disk.so")):
             node.start()
         time.sleep(6)   # for several slow reads; INFO counts none during a start
+        self.assertFalse(node.is_ready(), "its reads were not slowed")
         slow.unlink()
         self.until(node.is_ready)
         self.assertNotIn("fits neither", node.log())
