@@ -58,8 +58,6 @@ static void reservation_done(struct gf_reservation *reservation)
     gf_core_defer_once(core, GF_PHASE_WORK, &intake->conn->resume);
 }
 
-/* A connection fills all receive buffers before it can be stopped, so they are few while requests
- * wait. */
 static void intake_reserve(struct gf_intake *intake, const struct gf_parser_resume *word)
 {
     struct gf_worker *worker = intake->conn->worker;

@@ -101,7 +101,8 @@ static bool is_over(const struct gf_worker *worker, int64_t budget)
            gf_usage_outsize(worker->server) > 0;
 }
 
-/* Not while a request is half there: is_over takes its words for the log's copies. */
+/* No request waits for the log while one that has begun is in line. The words of that one are
+ * outsize like the log's copies, and stay until the line moves. */
 static bool awaits_log(const struct gf_worker *worker, const struct gf_reservation *it,
                        const struct view *view)
 {
