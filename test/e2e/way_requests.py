@@ -2,6 +2,8 @@
 
 from way_layouts import BUNDLE
 
+MARK = "redis.call('ECHO', '')"   # for has_begun_again
+
 
 def _bundles(calls):
     return [calls[at:at + BUNDLE] for at in range(0, len(calls), BUNDLE)]
@@ -39,8 +41,7 @@ def _eval(bundle, declares):
             words.append(word)
             places.append(f"{name}[{len(words)}]")
         texts.append(f"redis.pcall({','.join(places)})")
-    mark = "" if declares else "redis.call('ECHO', '') "   # for has_begun_again
-    return "EVAL", f"{mark}return {{{','.join(texts)}}}", len(keys), *keys, *arguments
+    return "EVAL", f"{MARK} return {{{','.join(texts)}}}", len(keys), *keys, *arguments
 
 
 def script(client, calls, declares=True):
@@ -52,7 +53,7 @@ def undeclared_script(client, calls):
 
 
 def has_begun_again(calls, counters):
-    """As a script does whose undeclared key is not locked in time. Then its reads count twice (docs/scripts.md)."""
+    """As a script does that gets an undeclared key or the token too late. Then its reads count twice (docs/scripts.md)."""
     return counters["cmdstat_echo calls"] > len(_bundles(calls))
 
 
