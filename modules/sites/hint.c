@@ -35,12 +35,15 @@ static void head_parse(const struct gf_dict_entry *entry, struct gf_site_head *r
 {
     char text[GF_PACKED_TEXT_MAX];
     struct gf_loader loader = gf_site_loader(gf_packed_text(&entry->value, text));
+    uint64_t version = gf_load_u64(&loader); /* a later one only adds numbers at the end */
     uint64_t numbers[HEAD_NUMBERS] = {0};
 
-    (void)gf_load_u64(&loader); /* a version only adds numbers at the end */
     for (size_t i = 0; i < HEAD_NUMBERS && gf_loader_left(&loader) > 0; i++)
         numbers[i] = gf_load_u64(&loader);
     memcpy(ret_head, numbers, sizeof(numbers));
+    /* Version 1 has no drafts, so the other site has this floor: a drop must not revive it. */
+    if (version == 1 && ret_head->phase == GF_SITE_SEND_VALUE)
+        ret_head->attempt = GF_STAMP_OLD;
 }
 
 static struct gf_site_head head_of(const struct gf_object *hint)

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "modules/sites/hint.h"
 #include "modules/sites/value.h"
 #include "support/site_fixture.h"
 
@@ -267,4 +268,36 @@ Test(sites_overlay, a_deadline_that_is_sent_again_and_dropped_is_no_new_write)
     site_settle(&a, &b);
     site_compare(&a, &b, KEY, GF_SITE_MERGES);
     both_answer("TTL k", ":-1\r\n");
+}
+
+/* 0.3.0 stores its version, 1, and the numbers that it knows. */
+static void head_store_as_first_version(struct gf_site_key *key)
+{
+    struct gf_site_hint hint;
+    struct gf_buf stored = {0};
+
+    gf_site_hint_open(&hint, key);
+    gf_site_put_u64(&stored, 1);
+    gf_site_put_numbers(&stored, &hint.head, offsetof(struct gf_site_head, version));
+    (void)GF_SITE_RUN(key, GF_SITE_UNCONFIRMED, "HSET", GF_BYTES(""), gf_site_bytes(&stored));
+    gf_buf_deinit(&stored);
+}
+
+Test(sites_overlay, a_first_copy_from_before_the_update_that_is_dropped_replaces_nothing)
+{
+    a.key.version = b.key.version = 1;
+    run(&a, "SET k gone");
+    run(&a, "DEL k");
+    for (uint32_t i = 0; i < 2000; i++)
+        cr_assert_eq(site_run(&a, "SADD k member:%u", i)[0], ':');
+    site_settle(&a, &b);
+    cr_assert_null(gf_site_adopt(site_key(&a, KEY), GF_SITE_MERGES));
+    cr_assert(site_send(&a, &b));
+    head_store_as_first_version(site_key(&a, KEY));
+
+    a.key.version = b.key.version = GF_SITE_VERSION;
+    run(&b, "SADD k new");
+    site_drop(&a, KEY);
+    site_compare(&a, &b, KEY, GF_SITE_MERGES);
+    both_answer("SCARD k", ":2001\r\n");
 }
