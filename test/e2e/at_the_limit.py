@@ -262,22 +262,27 @@ class Requests(Case):
             self.write_together(30, lambda key: [("MULTI",), ("SET", f"{first}:{key}", bytes(300000 + 40000 * key)),
                                                  ("SET", key, bytes(263000)), ("EXEC",)] * 2)
 
-    def test_a_transaction_that_goes_on_and_on_gives_up_its_turn(self):
+    def check_a_transaction_gives_up_its_turn(self, later_size):
         self.start(*CACHE, "--maxmemory", 16 * LIMIT)
         self.fill("key", 500, MB)   # with more room, nobody waits
         other = self.enterContext(socket.create_connection(("127.0.0.1", self.server.port)))
-        word = ("SET", "queued", bytes(400000))
-        self.send([("MULTI",), *[word] * 100])   # more than the budget
-        sender = threading.Thread(target=other.sendall, args=(resp.encode(("SET", "other", bytes(8 * MB))),))
+        self.send([("MULTI",), *[("SET", "queued", bytes(400000))] * 100])   # more than the budget
+        sender = threading.Thread(target=other.sendall, args=(resp.encode(("SET", "other", bytes(8 * MB))) * 4,))
         sender.start()
+        replies = b""
         for _ in range(400):
-            self.send([word])
-            if select.select([other], [], [], 0.01)[0]:
+            self.send([("SET", "queued", bytes(later_size))] * (400000 // later_size))
+            replies += other.recv(20) if select.select([other], [], [], 0.01)[0] else b""
+            if len(replies) == 20:
                 break
-        else:
-            self.fail("the other client is not answered")
+        self.assertEqual(replies, b"+OK\r\n" * 4)
         sender.join()
-        self.assertEqual(other.recv(5), b"+OK\r\n")
+
+    def test_a_transaction_that_goes_on_and_on_gives_up_its_turn(self):
+        self.check_a_transaction_gives_up_its_turn(400000)
+
+    def test_a_transaction_that_goes_on_with_short_words_gives_up_its_turn(self):
+        self.check_a_transaction_gives_up_its_turn(100000)
 
     def test_clients_that_stop_or_leave_in_a_long_request_hold_up_nobody(self):
         self.start(*CACHE)

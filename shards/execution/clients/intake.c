@@ -26,6 +26,17 @@ struct gf_intake {
     bool is_queued;       /* its words have arrived, and wait for EXEC */
 };
 
+/* Its client is too slow, or its transaction goes on beyond its turn. */
+static bool keeps_others_waiting(const struct gf_intake *intake)
+{
+    const struct gf_conn *conn = intake->conn;
+
+    if (intake->is_queued && intake->turn_looks >= TURN_LOOKS)
+        return true;
+    return conn->session.bytes_in - intake->looked_size < LOOK_SIZE_MIN &&
+           !(conn->held && (conn->worker->attention & GF_ATTENTION_MEMORY));
+}
+
 static void look_fired(struct gf_timer *timer)
 {
     struct gf_intake *intake = gf_container(timer, struct gf_intake, look);
@@ -38,8 +49,7 @@ static void look_fired(struct gf_timer *timer)
         }
     } else if (gf_intake_waits(conn)) {
         conn->in_since_ns = conn->worker->core->now_ns; /* its client has not stalled */
-    } else if (conn->session.bytes_in - intake->looked_size < LOOK_SIZE_MIN &&
-               !(conn->held && (conn->worker->attention & GF_ATTENTION_MEMORY))) {
+    } else if (keeps_others_waiting(intake)) {
         gf_passing_release(conn->worker, &intake->reservation);
         return;
     } else {
