@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A site dies or is cut off, the other goes on, and the link heals: docs/sites.md#when-a-site-dies."""
 
+import itertools
 import re
 import shutil
 import tempfile
@@ -8,7 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from site_nodes import PREFIX, SitesCase, contents, cut, deliver, link, link_to, settle
-from spread_nodes import share
+from spread_nodes import info, share
 from support import resp
 from support.fixture import eventually, run
 
@@ -115,6 +116,39 @@ class DeadSite(SitesCase):
             time.sleep(3.5)   # as in one long round
         heal(east, west)
         self.assertEqual((hints(west, "dropped"), east.ask("SCARD", "s:k")), (0, 105000))
+
+    def writes_over_nodes_until_a_drop(self, keys_count):
+        """Their coordinator has no hints, so they never wait. The link is slow. Returns how the replies begin."""
+        east, west = self.site(*LIMIT, layout="spread"), self.site()
+        link(east, west)
+        deliver(east, west)
+        entry, *owners = east.nodes
+        tags = [east.servers.key_on(it) for it in owners]
+        numbers, replies = itertools.count(), set()
+
+        def write_over_nodes(count):
+            keys = [f"s:{{{tag}}}{next(numbers)}" for tag in tags * count]
+            replies.add(entry.call("MSET", *(word for key in keys for word in (key, 1))).value[:3])
+
+        def figures():
+            return dict(re.findall(r"(\w+)=([^,]*)", info(owners[0], "hints")["hints_to_site"]))
+
+        west.gateway.hear = lambda data: time.sleep(len(data) / 5000)
+        write_over_nodes(700)   # about the limit
+        while (seen := figures())["dropped"] == "0":
+            self.assertNotIn("error", seen)   # that would cause a drop, too
+            write_over_nodes(keys_count)
+            time.sleep(0.01)
+        west.gateway.hear = lambda data: None
+        west.gateway.reset()
+        heal(east, west)
+        return replies
+
+    def test_writes_over_nodes_cause_a_drop_before_they_are_refused(self):
+        self.assertEqual(self.writes_over_nodes_until_a_drop(1), {b"OK"})
+
+    def test_writes_over_nodes_that_are_refused_cause_a_drop(self):
+        self.assertEqual(self.writes_over_nodes_until_a_drop(1500), {b"OK", b"OOM"})
 
     def test_the_second_site_survives_too(self):
         west, east = self.pair(*LIMIT)

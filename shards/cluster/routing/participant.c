@@ -150,8 +150,10 @@ static bool must_give_way(const struct gf_hold *hold, const struct lock *lock)
  * covered. */
 static bool has_room(struct gf_worker *worker)
 {
-    return gf_worker_has_room(worker, 0) &&
-           gf_survey_above(worker, 2 * gf_survey_limit(worker)) == 0;
+    uint32_t overfull = gf_survey_above(worker, 2 * gf_survey_limit(worker));
+
+    gf_survey_note_want(worker, overfull);
+    return gf_worker_has_room(worker, 0) && overfull == 0;
 }
 
 static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct lock *lock)

@@ -233,6 +233,8 @@ void gf_site_writes_prepare(struct gf_site_writes *writes, struct gf_key_edit *e
 
     if (count > 0 && all[count - 1].write.members > 0)
         return; /* a pop takes from its first key that has members */
+    /* A write over nodes has waited only for the hints of its coordinator. */
+    gf_survey_note_want(edit->cause.worker, 1u << GF_SITE_INDEX);
     gf_site_before_write(gf_linked_key_open(&linked, edit), &it.write);
     written_add(writes, &it);
 }

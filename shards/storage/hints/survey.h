@@ -51,7 +51,7 @@ uint32_t gf_survey_stuck(const struct gf_worker *worker);
 bool gf_survey_site_is_away(const struct gf_worker *worker);
 
 /* gf_survey_site_may_lag - its hints can stay, however many they are: this core's last round has
- * not failed, no write waits for room among them, and memory is not short.
+ * not failed, no write wants room among them, and memory is not short.
  * gf_survey_note_want - a write would make hints for these destinations. */
 bool gf_survey_site_may_lag(const struct gf_worker *worker);
 void gf_survey_note_want(struct gf_worker *worker, uint32_t needed);
