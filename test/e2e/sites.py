@@ -353,7 +353,8 @@ class Hints(SitesCase):
         east.ask_all([("SET", f"{prefix}{i}", bytes(1000), "EX", 100000) for i in range(200) for prefix in ("s:", "other:")])
         deliver(east)
         east.ask("CONFIG", "SET", "maxmemory", 1)
-        self.assertTrue(eventually(lambda: east.call("SET", "a", 1).is_error() and east.ask("DBSIZE") <= 200, 60))
+        probe = ("SET", "a", 1, "EX", 100000)   # it may run while other keys are being evicted, and must go then, too
+        self.assertTrue(eventually(lambda: east.call(*probe).is_error() and east.ask("DBSIZE") <= 200, 60))
         self.assertEqual(len(contents(east)), 200)
         west.ask("SET", "s:new", 1)
         self.assertEqual(west.ask("SITE.WAIT", 300), 0)
