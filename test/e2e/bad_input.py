@@ -253,6 +253,10 @@ class HugeReplies(unittest.TestCase):
     def figure(self, name):
         return int(self.client.call("INFO").value.split(f"\n{name}:".encode())[1].split()[0])
 
+    def data_size(self):
+        with open(f"/proc/{self.server.process.pid}/status", encoding="ascii") as status:
+            return int(status.read().split("VmData:")[1].split()[0]) * 1024
+
     def check_closed(self, requests):
         closed = self.figure("client_output_buffer_limit_disconnections")
         with self.server.client() as greedy:
@@ -282,9 +286,10 @@ class HugeReplies(unittest.TestCase):
     @unittest.skipIf(SANITIZED, "a sanitizer needs its address space")
     def test_a_reply_that_the_system_has_no_memory_for(self):
         self.start("--client-output-buffer-limit", "normal 0 0 0")
-        with open(f"/proc/{self.server.process.pid}/status", encoding="ascii") as status:
-            size = int(status.read().split("VmData:")[1].split()[0]) * 1024 + 100 * MEGABYTE
+        size = self.data_size() + 200 * MEGABYTE
         resource.prlimit(self.server.process.pid, resource.RLIMIT_DATA, (size, size))
+        # The server learns of the cap at a tick, and then sets 96 MB aside.
+        self.assertTrue(eventually(lambda: self.data_size() > size - 110 * MEGABYTE, 30))
         self.check_closed([("SRANDMEMBER", "set", -10 * self.COUNT)])
 
     def test_maxmemory_bounds_a_request(self):
