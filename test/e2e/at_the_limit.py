@@ -3,6 +3,7 @@
 
 import os
 import select
+import signal
 import socket
 import subprocess
 import tempfile
@@ -242,6 +243,22 @@ class Requests(Case):
         value = os.urandom(3 * MB)
         self.write_together(50, lambda key: [("SET", key, value)])
         self.check_peak(more=2 * LIMIT)   # each of them could take 2 MB of the receive buffers
+
+    def test_long_writes_that_run_together_are_not_refused(self):
+        """Their values fill the cache before the first of them is a key."""
+        value = os.urandom(3 * MB)
+        for cores in 1, 2:
+            with self.subTest(cores=cores):
+                self.start(*CACHE, "--maxmemory", 2 * LIMIT, "--cores", cores)
+                writers = [self.enterContext(self.server.client(90)) for _ in range(25)]
+                for key, writer in enumerate(writers):
+                    writer.send_raw(resp.encode(("SET", key, value))[:-1])
+                self.until(lambda: self.figure("total_net_input_bytes") > len(writers) * len(value))
+                os.kill(self.server.pid, signal.SIGSTOP)
+                for writer in writers:
+                    writer.send_raw(b"\n")
+                os.kill(self.server.pid, signal.SIGCONT)
+                self.assertEqual({it.read() for it in writers}, {resp.OK})
 
     def test_a_request_with_several_long_words_has_one_turn(self):
         self.start(*CACHE, "--maxmemory", 2 * LIMIT)

@@ -144,6 +144,11 @@ static inline struct gf_worker *timer_of(struct gf_worker *worker, const struct 
     return run->visitor ? run->visitor : worker;
 }
 
+static inline void storing_add(struct gf_worker *worker, int64_t size)
+{
+    gf_figure_store(&worker->maxmemory.storing, gf_figure_load(&worker->maxmemory.storing) + size);
+}
+
 /* Timed on its own. */
 static void run_alone(struct gf_worker *worker, struct gf_run *run, struct gf_exec *x)
 {
@@ -151,11 +156,15 @@ static void run_alone(struct gf_worker *worker, struct gf_run *run, struct gf_ex
 
     if (GF_UNLIKELY(run->slice != NULL)) {
         uint64_t before_ns = gf_slice_duration_ns(worker, run->slice); /* others of an EXEC */
+        bool is_limited = worker->settings.maxmemory != 0 && (run->command->flags & GF_GROWS);
+        int64_t size = is_limited ? (int64_t)gf_words_size(run->words, run->words_count) : 0;
 
         x->in_script = run->in_script;
         gf_slice_begin_run(worker, run, x);
         run->slice->may_rest = true;
+        storing_add(worker, size);
         run->command->run(x);
+        storing_add(worker, -size);
         run->slice->may_rest = false;
         run->duration_ns = gf_slice_duration_ns(worker, run->slice) - before_ns;
         if (!x->postponed && !run->part)

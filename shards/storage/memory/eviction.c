@@ -156,6 +156,8 @@ static void keys_publish(struct gf_worker *worker)
 {
     gf_figure_store(&worker->maxmemory.keys,
                     (int64_t)less_stubs(worker, worker->background->evictable));
+    gf_figure_store(&worker->maxmemory.counted,
+                    gf_core_data_size(worker->core) - gf_figure_load(&worker->maxmemory.storing));
 }
 
 /* A partition that is away counts as it did the last time: another core may be changing it. */

@@ -478,12 +478,26 @@ bool gf_maxmemory_make_room(struct gf_worker *worker, size_t size)
     return made;
 }
 
+/* Bytes of data that the counts of evictable keys have seen. A write that pauses has memory for its
+ * value but no key yet, and another core counts its new keys only at its tick. */
+static int64_t counted_size(const struct gf_server *server)
+{
+    int64_t size = gf_server_memory_of(server, GF_MEMORY_DATA);
+
+    for (uint16_t core = 0; core < server->cores_count; core++) {
+        const struct gf_maxmemory *it = &server->workers[core].maxmemory;
+
+        size -= gf_at_least(gf_core_data_size(&server->cores[core]) - gf_figure_load(&it->counted),
+                            gf_figure_load(&it->storing));
+    }
+    return size;
+}
+
 /* To refuse a write would not empty them, and the next write can evict this one. */
 static bool is_full_of_buffers(const struct gf_worker *worker, size_t size)
 {
     return gf_eviction_takes_all(worker) && gf_footprint_fits(worker, size) &&
-           gf_server_memory_of(worker->server, GF_MEMORY_DATA) <=
-               gf_usage_limit(worker) / KEPT_PART;
+           counted_size(worker->server) <= gf_usage_limit(worker) / KEPT_PART;
 }
 
 bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)

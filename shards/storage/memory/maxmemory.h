@@ -68,6 +68,8 @@ struct gf_maxmemory {
     int64_t arrived;          /* bytes of the largest one that arrived lately                    */
     _Atomic int64_t arriving; /* bytes so far of the largest one that is not complete            */
     _Atomic int64_t copied;   /* bytes of data that are passing copies of values */
+    _Atomic int64_t storing;  /* bytes of the words of writes that run in slices */
+    _Atomic int64_t counted;  /* bytes of data, less `storing`, when `keys` was counted */
     int64_t waited_size;      /* the node's least data while writes have waited ... */
     uint32_t waited_ticks;    /* ... and the ticks since then */
     uint64_t waits;           /* a bit for each tick: gf_maxmemory_wait_percent */
