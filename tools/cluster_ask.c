@@ -67,6 +67,11 @@ int64_t number_after(struct gf_bytes text, const char *label)
     return number;
 }
 
+int64_t figure_after(struct gf_bytes text, const char *label)
+{
+    return text_after(text, label, ",\r").size > 0 ? number_after(text, label) : 0;
+}
+
 void ask_to_confirm(const char *action)
 {
     char answer[32];

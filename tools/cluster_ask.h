@@ -26,4 +26,8 @@ void ask_to_confirm(const char *action);
 /* text_after - the text behind `label`, up to the first of `ends`; empty if there is no such
  * label. */
 struct gf_bytes text_after(struct gf_bytes text, const char *label, const char *ends);
+
+/* number_after - the program fails if there is none.
+ * figure_after - 0 if the node or its release has no such figure. */
 int64_t number_after(struct gf_bytes text, const char *label);
+int64_t figure_after(struct gf_bytes text, const char *label);

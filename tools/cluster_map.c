@@ -65,7 +65,7 @@ static const struct node *report_parse(struct node *node, struct gf_bytes line)
     node->refusal = notes_refusal(text_after(line, ",refuses_writes=", ",\r"));
     node->keys = number_after(line, ",keys=");
     node->used_memory = number_after(line, ",used_memory=");
-    node->counted_memory = number_after(line, ",used_memory_counted=") ?: node->used_memory;
+    node->counted_memory = figure_after(line, ",used_memory_counted=") ?: node->used_memory;
     node->maxmemory = number_after(line, ",maxmemory=");
     node->free_memory = number_after(line, ",free_memory=");
     node->move_keys_sent = number_after(line, ",move_keys_sent=");

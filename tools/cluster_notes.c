@@ -33,12 +33,6 @@ bool notes_print_refusal(const char *node, const char *refusal)
     return refusal != NULL;
 }
 
-/* 0 if the node or its release has no such figure. */
-static int64_t figure_after(struct gf_bytes text, const char *label)
-{
-    return text_after(text, label, ",\r").size > 0 ? number_after(text, label) : 0;
-}
-
 struct notes notes_parse(struct gf_bytes info)
 {
     struct notes notes = {.refusal = notes_refusal(text_after(info, "refuses_writes:", "\r"))};

@@ -18,7 +18,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from cluster_nodes import OLDEST, PORTS_PER_NODE, VERSION, Node   # noqa: E402
 from spread_nodes import Convertible, Spread, info, share   # noqa: E402
-from spread_operating import Case                           # noqa: E402
+from spread_operating import Case, tool                     # noqa: E402
 from support import resp, stored                            # noqa: E402
 from support.fixture import binary, eventually, run         # noqa: E402
 from support.server import free_port                        # noqa: E402
@@ -256,6 +256,12 @@ class Update(Case):
             stored.check_shared(leader)
         print(f"{stage}: steps {[writer.acknowledged for writer in self.writers]}", file=sys.stderr)
 
+    def check_status(self):
+        """The new gofish-cluster lists all nodes, whichever release it asks."""
+        for asked in self.cluster:
+            said = tool(asked)[1]
+            self.assertEqual([node.port for node in self.cluster if f":{node.port} " not in said], [], said)
+
     def restart(self, node, program, *options, wipe=False):
         node.end()
         if wipe:
@@ -328,6 +334,7 @@ class OneLeader(Update):
         self.let_lead(third)
         self.restart(first, binary())
         self.check("a new follower", OLDEST)
+        self.check_status()
         self.restart(first, binary(), wipe=True)
         self.let_lead(first)
         self.check("a new leader that an old one has refilled", OLDEST)
@@ -392,6 +399,7 @@ class SpreadOut(Update):
         self.restart(founders[0], binary(), *HOLD)
         self.restart(last, binary(), *HOLD)
         self.check("two new nodes", OLDEST)
+        self.check_status()
         self.restart(last, OLD)
         for node in founders[1:]:
             self.restart(node, binary(), *HOLD)
