@@ -1,3 +1,4 @@
+# An image before 0.4 needs its release as the tag, also beside a digest: the chart chooses options by it.
 image: localhost/gofish:0.4.0
 imagePullSecrets: []
 
