@@ -133,6 +133,14 @@ static void feed_step(void *context)
     char name[CLIENT_QUOTED_MAX + 4];
 
     client_quote(definition->words[STREAM_WORD], name);
+    /* Release 0.3 took a prefix that ends in a star. No rerun could get past its refusal. */
+    if (answer.type == '-' && gf_bytes_match(GF_BYTES("*is no pattern*"), answer.text, false)) {
+        fprintf(stderr,
+                "warning: the feed '%s' is left out, because a prefix of it ends in *. Its stream "
+                "is restored: send FEED.CREATE without that *\n",
+                name);
+        return;
+    }
     if (answer.type == '-' && !gf_bytes_match(GF_BYTES("*a feed already*"), answer.text, false))
         client_stop("the target refuses the feed '%s': %.*s", name, (int)answer.text.size,
                     answer.text.data);

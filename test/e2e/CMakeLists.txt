@@ -263,7 +263,7 @@ function(update_from commit build)
                              -DFOLDER=${folder} -P ${CMAKE_CURRENT_SOURCE_DIR}/release.cmake)
   add_custom_target(gofish_${commit} DEPENDS ${folder}/gofish)
   e2e_test(update_from_${commit} rolling_update 1500 ${build} --old ${folder}/gofish ${ARGN}
-           NEEDS cluster)
+           NEEDS backup cluster)
   set_property(TEST update_from_${commit} APPEND PROPERTY REQUIRED_FILES ${folder}/gofish)
   if(commit STREQUAL GF_LAST_RELEASE)
     e2e_test(backup_release backup_release 600 ${build} --old ${folder}/gofish NEEDS backup)

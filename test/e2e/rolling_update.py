@@ -11,16 +11,18 @@ import contextlib
 import itertools
 import os
 import sys
+import tempfile
 import threading
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
+from backup_cuts import tool_line                           # noqa: E402
 from cluster_nodes import OLDEST, PORTS_PER_NODE, VERSION, Node   # noqa: E402
 from spread_nodes import Convertible, Spread, info, share   # noqa: E402
 from spread_operating import Case, tool                     # noqa: E402
 from support import resp, stored                            # noqa: E402
-from support.fixture import binary, eventually, run         # noqa: E402
+from support.fixture import binary, eventually, run, shell  # noqa: E402
 from support.server import free_port                        # noqa: E402
 
 OPTIONS = ("--durability-segment-size", "1mb", "--enable-debug-command", "yes")
@@ -450,6 +452,24 @@ class OneNode(Update):
         self.restart(node, binary())
         self.check("the hold is released", VERSION)
         node.end()
+
+
+class Backups(Case):
+    def test_a_feed_with_a_star_does_not_stop_a_restore(self):
+        old, new = (Node(free_port(PORTS_PER_NODE), OPTIONS, cores=1, program=it) for it in (OLD, binary()))
+        folder = os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "backup")
+        for node in old, new:
+            self.addCleanup(node.discard)
+            node.start()
+            self.assertTrue(eventually(node.is_ready, PATIENCE_S))
+        for line in "FEED.CREATE starred PREFIX user:*", "FEED.CREATE plain PREFIX user:", "SET user:1 ann":
+            self.assertEqual(old.call(*line.split()), resp.OK)
+        self.assertEqual(shell(tool_line("take", folder, "--port", old.port), timeout=PATIENCE_S)[0], 0)
+        status, _, said = shell(tool_line("restore", folder, "--port", new.port), timeout=PATIENCE_S)
+        self.assertEqual(status, 0, said)
+        self.assertIn("the feed 'starred' is left out", said)
+        self.assertEqual(answer(new, "GET", "user:1"), b"ann")
+        self.assertEqual(len(answer(new, "FEED.LIST")), 1)
 
 
 class Founding(Case):
