@@ -19,6 +19,7 @@ from support.server import SANITIZED                         # noqa: E402
 
 MB = 1 << 20
 VALUE_SIZE = 2000
+IN_DOUBT = "its request may have run"
 COPIES = ("--cluster-copies", "3", "--durability", "sync", "--durability-segment-size", "1mb")
 
 
@@ -64,16 +65,24 @@ class Case(unittest.TestCase):
         self.assertTrue(eventually(condition, 60), [
             (held(node), data_size(node), log_size(node)) for node in self.cluster.live()])
 
+    def send(self, requests):
+        """Sends them again, as a client does, if a node has stalled for so long that their outcome is unknown."""
+        node = self.cluster.live()[0]
+        for _ in range(3):
+            doubts_count = node.log().count(IN_DOUBT)
+            with node.client(60) as client, contextlib.suppress(resp.Closed):
+                return client.pipeline(requests)
+            self.assertTrue(eventually(lambda before=doubts_count: node.log().count(IN_DOUBT) > before, 10), node.log())
+        self.fail(node.log())
+
     def write(self, keys):
         """Stops at the first error. Returns the keys that were taken, and that error or None."""
         keys, taken = iter(keys), []
-        with self.cluster.live()[0].client(60) as client:
-            while names := list(itertools.islice(keys, 100)):
-                replies = client.pipeline([("SET", name, os.urandom(VALUE_SIZE), *self.expiry)
-                                           for name in names])
-                taken += [name for name, reply in zip(names, replies) if reply == resp.OK]
-                for reply in filter(resp.Reply.is_error, replies):
-                    return taken, reply.value
+        while names := list(itertools.islice(keys, 100)):
+            replies = self.send([("SET", name, os.urandom(VALUE_SIZE), *self.expiry) for name in names])
+            taken += [name for name, reply in zip(names, replies) if reply == resp.OK]
+            for reply in filter(resp.Reply.is_error, replies):
+                return taken, reply.value
         return taken, None
 
     def fill(self, size, prefix="key"):
