@@ -82,8 +82,6 @@ static void loan_end(struct gf_worker *worker, const struct gf_participant *p)
     worker->stamps.knows_keys = worker->layout.splits_keys && !p->has_all && !p->has_whole;
     worker->txn_hooks->take_back(worker, p->partitions, p->partitions_count);
     worker->stamps.knows_keys = false;
-    if (p->uses && p->partitions_count > worker->owned_count / 2)
-        gf_background_catch_up(worker);
 }
 
 /* ---- what it has ----------------------------------------------------------------------------- */
@@ -186,6 +184,13 @@ static void partitions_take(struct gf_worker *worker, struct gf_participant *p, 
     partitions_taken(worker, p, from);
 }
 
+/* A round of background work ends if it finds all partitions held. */
+static void background_resume(struct gf_worker *worker, const struct gf_participant *p)
+{
+    if (p->partitions_count > worker->owned_count / 2)
+        gf_background_catch_up(worker);
+}
+
 /* Blocked clients queue for what has changed before other claims are granted. */
 static void locks_release(struct gf_worker *worker, struct gf_claim *held)
 {
@@ -200,6 +205,7 @@ static void partitions_return(struct gf_worker *worker, struct gf_participant *p
     struct gf_claim taken = takes_claim(p->partitions, p->partitions_count);
 
     loan_end(worker, p);
+    background_resume(worker, p);
     p->has_taken = false;
     if (keep > p->keys_locked) {
         struct gf_claim keys = keys_claim(p, p->keys_locked, keep);
@@ -398,6 +404,8 @@ void gf_participant_release(struct gf_worker *worker, struct gf_participant *p)
         loan_end(worker, p);
     if (p->has_whole && !p->terms->reads && !p->terms->names)
         gf_background_poke(worker); /* a flush leaves memory to free */
+    else if (p->has_whole)
+        background_resume(worker, p);
     if (holds)
         locks_release(worker, &held);
     p->keys_locked = 0;

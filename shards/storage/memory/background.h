@@ -49,8 +49,7 @@ void gf_background_poke(struct gf_worker *worker);
 /* gf_background_tick - starts a round over the partitions if one is due. */
 void gf_background_tick(struct gf_worker *worker);
 
-/* gf_background_catch_up - many partitions are back from a loan: repeat a round that missed
- * them. */
+/* gf_background_catch_up - many partitions are free again: repeats a round that missed them. */
 void gf_background_catch_up(struct gf_worker *worker);
 
 /* gf_background_only_spills - no key may be evicted now, but a replay, a script or reads may need

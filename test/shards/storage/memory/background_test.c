@@ -1,11 +1,14 @@
-/* How long a slice of background work is, by a clock that advances whenever it is read. */
+/* How long a slice of background work is, by a clock that advances whenever it is read; and when a
+ * round goes on. */
 #include "shards/storage/memory/background.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "core/core.h"
 #include "modules/keyspace/keyspace.h"
+#include "shards/tick.h"
 #include "support/pair_fixture.h"
 
 #define KEYS_COUNT 100000u
@@ -78,4 +81,28 @@ Test(background, a_slice_grows_with_the_other_work_up_to_its_limit)
     cr_expect_geq(slice_ns_after(2 * GF_BACKGROUND_SLICE_NS), GF_BACKGROUND_SLICE_NS);
     cr_expect_leq(slice_ns_after(10 * GF_BACKGROUND_SLICE_NS),
                   GF_BACKGROUND_SLICE_NS + 4 * READING_NS);
+}
+
+TestSuite(round, .init = pair_start, .fini = pair_end, .timeout = 60);
+
+/* Else a client that polls DBSIZE would leave the search a few milliseconds of each 400. */
+Test(round, goes_on_after_a_command_that_had_all_partitions)
+{
+    struct node_client client;
+
+    for (uint16_t core = 0; core < 2; core++)
+        gf_tick_stop(node_enter(&node, core));
+    node_client_open(&client, &node, 0);
+    node_client_play(&client, "SET @0 1 PX 200\r\nSET @1 1 PX 200\r\n");
+    node_client_expect_times(&client, "+OK\r\n", 2);
+    usleep(210000);
+    node_client_play(&client, "DBSIZE\r\n");
+    for (uint16_t core = 0; core < 2; core++) {
+        node_turn(&node, core);
+        gf_background_poke(node_enter(&node, core));
+    }
+    node_turn_all(&node, 100);
+    for (uint16_t core = 0; core < 2; core++)
+        cr_expect_eq(node_worker(&node, core)->counters.keys_expired, 1, "on core %u", core);
+    node_client_close(&client);
 }
