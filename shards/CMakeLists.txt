@@ -432,6 +432,7 @@ gf_library(shards
 
   storage/hints/capture.c
   storage/hints/departure.c
+  storage/hints/expiry_share.c
   storage/hints/feed_hint.c
   storage/hints/feed_record.c
   storage/hints/feed_stream.c

@@ -8,6 +8,7 @@
 #include "shards/cluster/transport/resp.h"
 #include "shards/server.h"
 #include "shards/services/courier/pickup.h"
+#include "shards/storage/hints/expiry_share.h"
 #include "shards/storage/hints/feed_hint.h"
 #include "shards/storage/hints/feed_stream.h"
 #include "shards/worker.h"
@@ -246,6 +247,9 @@ void gf_feed_courier_run(struct gf_courier *courier)
         receipts_confirm(&carrier, records_deliver(&carrier, hints_read(&carrier)));
         if (load != GF_COURIER_IDLE && !courier->client.is_open) /* as for lack of memory */
             gf_pickup_shrink(&carrier.pickup, 4);
+        if (!courier->error[0] && gf_courier_goes_on(courier))
+            gf_expiry_share_renew(courier->worker, courier->index, carrier.pickup.size,
+                                  load == GF_COURIER_BEHIND);
         gf_courier_end_round(courier, load);
     }
     gf_pickup_deinit(&carrier.pickup);

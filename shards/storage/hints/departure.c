@@ -7,6 +7,7 @@
 #include "modules/subkeys.h"
 #include "shards/base/stats/bounds.h"
 #include "shards/server.h"
+#include "shards/storage/hints/expiry_share.h"
 #include "shards/storage/hints/feed_hint.h"
 #include "shards/storage/hints/hints.h"
 #include "shards/storage/hints/linked_key.h"
@@ -64,11 +65,10 @@ static bool disk_is_full(const struct gf_worker *worker)
     return gf_figure_load(&worker->server->disk[GF_DISK_FULL]) > 0;
 }
 
-/* The search for expired keys leaves the other half of the limit to clients. */
-static bool yields_to_clients(const struct gf_worker *worker, uint32_t covering)
+/* Those of the events that an expiry can make: of the key, or with GF_EVENT_HASH, of its parts. */
+static uint32_t expiry_classes(const struct gf_object *object, uint32_t class)
 {
-    return gf_feed_hints_wanted(
-        worker, covering & gf_survey_above(worker, gf_survey_limit(worker) / 2), GF_EVENT_EXPIRED);
+    return class == GF_EVENT_HASH ? gf_purge_event_of(object).class | GF_EVENT_GENERIC : class;
 }
 
 /* Writers stop at the limit. Evictions go a little further, without values, or a storm of writes
@@ -137,7 +137,7 @@ bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_obje
     if (evicts)
         return gf_eviction_keeps(worker, key) || evictions_wait(worker, covering) ||
                is_absent(worker, keyspace, key) || awaits_site(worker, key);
-    if (yields_to_clients(worker, covering))
+    if (gf_expiry_share_is_spent(worker, covering, expiry_classes(object, class)))
         return true;
     if (!gf_object_is_stub(object) || gf_object_is_long_stub(object) || disk_is_full(worker) ||
         !gf_feed_hints_want_values(worker, covering, class))
@@ -164,7 +164,7 @@ static void expiry_note(struct gf_key_edit *edit, uint64_t deadline_ms)
                                           .alive_ms = deadline_ms - 1};
     struct gf_linked_key linked;
 
-    (void)gf_feed_hints_add(edit, gf_hints_covering(edit->cause.worker, edit->key), &change);
+    gf_expiry_share_add(edit, &change);
     gf_key_edit_log_expiry(edit);
     if (gf_hints_site_of(edit->cause.worker, edit->key))
         gf_site_expired(gf_linked_key_open(&linked, edit), deadline_ms);
@@ -184,25 +184,17 @@ static bool eviction_affords_value(struct gf_key_edit *edit)
                                                 : gf_object_bytes(object).size);
 }
 
-static void event_note(struct gf_key_edit *edit, uint32_t class, const char *event)
-{
-    const struct gf_feed_change change = {.class = class,
-                                          .event = gf_bytes_of(event),
-                                          .is_bare = class != GF_EVENT_EVICTED ||
-                                                     !eviction_affords_value(edit),
-                                          .alive_ms = edit->cause.now_ms};
-
-    (void)gf_feed_hints_add(edit, gf_hints_covering(edit->cause.worker, edit->key), &change);
-}
-
 static void eviction_note(struct gf_worker *worker, struct gf_bytes key)
 {
     const struct gf_destination *site = gf_hints_site_of(worker, key);
+    struct gf_feed_change change = {.class = GF_EVENT_EVICTED, .event = GF_BYTES("evicted")};
     struct gf_linked_key linked;
     struct gf_key_edit edit;
 
     edit_begin(&edit, worker, key);
-    event_note(&edit, GF_EVENT_EVICTED, "evicted");
+    change.is_bare = !eviction_affords_value(&edit);
+    change.alive_ms = edit.cause.now_ms;
+    (void)gf_feed_hints_add(&edit, gf_hints_covering(worker, key), &change);
     if (site && site->version > 1)
         gf_gaps_add_evicted(&edit, gf_site_evicted(gf_linked_key_open(&linked, &edit)));
     gf_key_edit_deinit(&edit);
@@ -228,6 +220,14 @@ void gf_departure_note_loss(struct gf_worker *worker, struct gf_bytes key)
 {
     GF_ASSERT(!worker->record.on);
     eviction_note(worker, key);
+}
+
+static void event_note(struct gf_key_edit *edit, uint32_t class, const char *event)
+{
+    gf_expiry_share_add(edit, &(struct gf_feed_change){.class = class,
+                                                       .event = gf_bytes_of(event),
+                                                       .is_bare = true,
+                                                       .alive_ms = edit->cause.now_ms});
 }
 
 /* The removal is logged, or a start or the next leader could tell of it again. */

@@ -28,6 +28,8 @@ struct gf_hints {
     struct gf_buf overdue;          /* see gf_departure_take_overdue */
     struct gf_key_edit *reaping;    /* while gf_departure_reap frees its fields; borrowed */
     struct gf_hint_figures figures[GF_DESTINATIONS_MAX];
+    int64_t expiry_credits[GF_FEEDS_MAX]; /* bytes; see expiry_share.h */
+    uint32_t expiry_awaits;               /* the feeds for which the search has stopped */
 };
 
 void gf_hints_init(struct gf_worker *worker);

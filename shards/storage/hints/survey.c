@@ -73,6 +73,13 @@ uint64_t gf_survey_limit(const struct gf_worker *worker)
     return worker->settings.hints_max_size ?: gf_survey_usual_limit(worker);
 }
 
+uint64_t gf_survey_backlog_limit(const struct gf_worker *worker)
+{
+    bool has_one = worker->settings.maxmemory != 0 && worker->settings.hints_max_size == 0;
+
+    return has_one ? gf_survey_limit(worker) / BACKLOG_PART : 0;
+}
+
 static int64_t node_size(const struct gf_worker *worker, uint32_t index)
 {
     return atomic_load_explicit(&worker->server->hint_sizes[index], memory_order_relaxed);
@@ -104,10 +111,11 @@ static bool is_flowing(const struct gf_worker *worker, uint32_t index)
 static uint32_t feeds_outrun(const struct gf_worker *worker)
 {
     const struct gf_survey *survey = worker->hints->survey;
+    uint64_t limit = gf_survey_backlog_limit(worker);
     uint32_t rest = 0, set = 0;
 
-    if (survey && worker->settings.maxmemory != 0 && worker->settings.hints_max_size == 0)
-        rest = gf_survey_above(worker, gf_survey_limit(worker) / BACKLOG_PART) & GF_ALL_FEEDS;
+    if (survey && limit != 0)
+        rest = gf_survey_above(worker, limit) & GF_ALL_FEEDS;
     while (rest != 0) {
         uint32_t index = gf_destinations_pop(&rest);
 

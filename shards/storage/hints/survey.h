@@ -29,6 +29,9 @@ void gf_survey_stream(const struct gf_key_edit *edit, uint32_t index);
 uint64_t gf_survey_limit(const struct gf_worker *worker);
 uint64_t gf_survey_usual_limit(const struct gf_worker *worker);
 
+/* gf_survey_backlog_limit - the bytes from which writers are slowed to a feed's pace; or 0. */
+uint64_t gf_survey_backlog_limit(const struct gf_worker *worker);
+
 /* gf_survey_above - the destinations for which the node holds more than `size` bytes.
  * gf_survey_full - more than the limit. */
 uint32_t gf_survey_above(const struct gf_worker *worker, uint64_t size);
