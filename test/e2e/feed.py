@@ -470,6 +470,18 @@ class Memory(Case):
         self.send("FEED.CREATE changes EVENTS x VALUES", *(["SET", n, f"{n:999}", "PX", 500] for n in range(200)))
         self.assertEqual(sorted(int(it["value"]) for it in self.entries(200)), list(range(200)))
 
+    def test_expired_values_from_disk_keep_to_the_limit(self):
+        self.start(*COLD_OPTIONS, "--hints-max-size", "2mb", "--enable-debug-command", "yes")
+        keys = [f"k{n}" for n in range(400)]
+        self.send("DEBUG SET-ACTIVE-EXPIRE 0", *(["SET", key, os.urandom(50000), "PX", 3000] for key in keys))
+        self.block()
+        self.wait(lambda: self.send(f"PTTL {keys[-1]}") < 0)
+        self.send("DEBUG SET-ACTIVE-EXPIRE 1")
+        self.wait(lambda: "failing=1" in self.send("INFO hints"))
+        time.sleep(1)
+        self.send("SET k 1", "DEL changes")
+        self.assertEqual(len(self.entries(401)), 401)
+
 
 class Following(Case):
     def setUp(self):

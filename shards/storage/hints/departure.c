@@ -17,6 +17,8 @@
 #include "shards/worker.h"
 
 #define OVERDUE_SIZE_MAX (16u << 10) /* the search finds the others again */
+#define OVERDUE_PART 32u             /* of the hints' limit, for the overdue keys of all cores */
+#define BARE_HINT_SIZE 80u
 
 static uint16_t partition_of(const struct gf_worker *worker, struct gf_bytes key)
 {
@@ -81,10 +83,16 @@ static bool evictions_wait(const struct gf_worker *worker, uint32_t covering)
                                 GF_EVENT_EVICTED);
 }
 
-static void overdue_add(struct gf_buf *overdue, struct gf_bytes key)
+/* The sweeper reaps all of them, whatever room the feed has by then. */
+static void overdue_add(struct gf_worker *worker, const struct gf_object *stub)
 {
-    if (overdue->size >= OVERDUE_SIZE_MAX)
+    uint64_t share = gf_survey_limit(worker) / OVERDUE_PART / worker->server->cores_count;
+    struct gf_buf *overdue = &worker->hints->overdue;
+    struct gf_bytes key = gf_object_key(stub);
+
+    if (overdue->size >= OVERDUE_SIZE_MAX || worker->hints->overdue_size > share)
         return;
+    worker->hints->overdue_size += BARE_HINT_SIZE + key.size + gf_object_cold_size(stub);
     gf_buf_add(overdue, (struct gf_bytes){(const char *)&key.size, sizeof(key.size)});
     gf_buf_add(overdue, key);
 }
@@ -142,7 +150,7 @@ bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_obje
     if (!gf_object_is_stub(object) || gf_object_is_long_stub(object) || disk_is_full(worker) ||
         !gf_feed_hints_want_values(worker, covering, class))
         return !log_has_room(worker);
-    overdue_add(&worker->hints->overdue, key);
+    overdue_add(worker, object);
     return true;
 }
 
@@ -151,6 +159,7 @@ struct gf_buf gf_departure_take_overdue(struct gf_worker *worker)
     struct gf_buf keys = worker->hints->overdue;
 
     worker->hints->overdue = (struct gf_buf){0};
+    worker->hints->overdue_size = 0;
     return keys;
 }
 

@@ -26,6 +26,7 @@ struct gf_hints {
     struct gf_survey *survey;       /* NULL until there is a destination; owned */
     char (*tags)[GF_SLOT_TAG_SIZE]; /* by partition, as far as they were needed; or NULL; owned */
     struct gf_buf overdue;          /* see gf_departure_take_overdue */
+    uint64_t overdue_size;          /* bytes of the hints that those keys will leave, about */
     struct gf_key_edit *reaping;    /* while gf_departure_reap frees its fields; borrowed */
     struct gf_hint_figures figures[GF_DESTINATIONS_MAX];
     int64_t expiry_credits[GF_FEEDS_MAX]; /* bytes; see expiry_share.h */
