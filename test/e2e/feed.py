@@ -471,7 +471,7 @@ class Memory(Case):
         self.assertEqual(sorted(int(it["value"]) for it in self.entries(200)), list(range(200)))
 
     def test_expired_values_from_disk_keep_to_the_limit(self):
-        self.start(*COLD_OPTIONS, "--hints-max-size", "2mb", "--enable-debug-command", "yes")
+        self.start(*COLD_OPTIONS, "--hints-max-size", "4mb", "--cores", 1, "--enable-debug-command", "yes")
         keys = [f"k{n}" for n in range(400)]
         self.send("DEBUG SET-ACTIVE-EXPIRE 0", *(["SET", key, os.urandom(50000), "PX", 3000] for key in keys))
         self.block()

@@ -18,7 +18,7 @@
 
 #define OVERDUE_SIZE_MAX (16u << 10) /* the search finds the others again */
 #define OVERDUE_PART 32u             /* of the hints' limit, for the overdue keys of all cores */
-#define BARE_HINT_SIZE 80u
+#define BARE_HINT_SIZE 80u           /* bytes of a hint beside its key and value, about */
 
 static uint16_t partition_of(const struct gf_worker *worker, struct gf_bytes key)
 {
@@ -67,7 +67,7 @@ static bool disk_is_full(const struct gf_worker *worker)
     return gf_figure_load(&worker->server->disk[GF_DISK_FULL]) > 0;
 }
 
-/* Those of the events that an expiry can make: of the key, or with GF_EVENT_HASH, of its parts. */
+/* The event classes that an expiry can make: of the key, or with GF_EVENT_HASH, of its parts. */
 static uint32_t expiry_classes(const struct gf_object *object, uint32_t class)
 {
     return class == GF_EVENT_HASH ? gf_purge_event_of(object).class | GF_EVENT_GENERIC : class;
@@ -83,16 +83,18 @@ static bool evictions_wait(const struct gf_worker *worker, uint32_t covering)
                                 GF_EVENT_EVICTED);
 }
 
-/* The sweeper reaps all of them, whatever room the feed has by then. */
-static void overdue_add(struct gf_worker *worker, const struct gf_object *stub)
+/* The sweeper reaps all overdue keys, whatever room the feed has by then. */
+static void overdue_add(struct gf_worker *worker, const struct gf_object *stub, uint32_t covering)
 {
     uint64_t share = gf_survey_limit(worker) / OVERDUE_PART / worker->server->cores_count;
     struct gf_buf *overdue = &worker->hints->overdue;
     struct gf_bytes key = gf_object_key(stub);
+    uint64_t size = BARE_HINT_SIZE + key.size + gf_object_cold_size(stub);
 
     if (overdue->size >= OVERDUE_SIZE_MAX || worker->hints->overdue_size > share)
         return;
-    worker->hints->overdue_size += BARE_HINT_SIZE + key.size + gf_object_cold_size(stub);
+    worker->hints->overdue_size += size;
+    gf_expiry_share_spend(worker, covering, size);
     gf_buf_add(overdue, (struct gf_bytes){(const char *)&key.size, sizeof(key.size)});
     gf_buf_add(overdue, key);
 }
@@ -150,7 +152,7 @@ bool gf_departure_keeps(const struct gf_keyspace *keyspace, const struct gf_obje
     if (!gf_object_is_stub(object) || gf_object_is_long_stub(object) || disk_is_full(worker) ||
         !gf_feed_hints_want_values(worker, covering, class))
         return !log_has_room(worker);
-    overdue_add(worker, object);
+    overdue_add(worker, object, covering);
     return true;
 }
 

@@ -51,8 +51,18 @@ void gf_expiry_share_add(struct gf_key_edit *edit, const struct gf_feed_change *
 
     memcpy(before, sizes, sizeof(before));
     (void)gf_feed_hints_add(edit, gf_hints_covering(worker, edit->key), change);
-    for (uint32_t feed = 0; feed < GF_FEEDS_MAX; feed++)
+    for (uint32_t feed = 0; feed < GF_FEEDS_MAX && edit->cause.is_background; feed++)
         worker->hints->expiry_credits[feed] -= sizes[feed] - before[feed];
+}
+
+void gf_expiry_share_spend(struct gf_worker *worker, uint32_t feeds, uint64_t size)
+{
+    for (feeds &= GF_ALL_FEEDS; feeds != 0;) {
+        uint32_t feed = gf_destinations_pop(&feeds);
+
+        if (gf_feed_hints_want_values(worker, 1u << feed, GF_EVENT_EXPIRED))
+            worker->hints->expiry_credits[feed] -= (int64_t)size;
+    }
 }
 
 /* The search looks at its credit only between batches of keys, so it can leave a debt. A courier

@@ -12,8 +12,12 @@
  * search is started again when it has. */
 bool gf_expiry_share_is_spent(struct gf_worker *worker, uint32_t feeds, uint32_t classes);
 
-/* gf_expiry_share_add - gf_feed_hints_add for an expiry, which the credits pay for. */
+/* gf_expiry_share_add - gf_feed_hints_add for an expiry. The credits pay if the search has found
+ * it, and not a command. */
 void gf_expiry_share_add(struct gf_key_edit *edit, const struct gf_feed_change *change);
+
+/* gf_expiry_share_spend - the search has left a key to the sweeper, whose hints take `size`. */
+void gf_expiry_share_spend(struct gf_worker *worker, uint32_t feeds, uint64_t size);
 
 /* gf_expiry_share_renew - this core's courier has delivered a round of `size` bytes, perhaps 0.
  *

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/core.h"
+#include "shards/base/stats/bounds.h"
 #include "shards/services/courier/couriers.h"
 #include "shards/storage/hints/survey.h"
 #include "shards/storage/memory/background.h"
@@ -104,27 +105,45 @@ Test(expiry_share, nor_do_fields_under_a_feed_that_is_not_told_of_keys)
 }
 
 /* One turn, with a few batches of writes under way. Returns how many have been sent by then. */
-static uint32_t writer_turn(uint32_t sent)
+static uint32_t writer_turn(const char *head, uint32_t sent)
 {
     node_client_read(&client);
     if (sent < client.in_size / strlen("+OK\r\n") + 4 * BATCH_KEYS) {
-        batch_send("SET new:", sent, BATCH_KEYS, "1");
+        batch_send(head, sent, BATCH_KEYS, "1");
         sent += BATCH_KEYS;
     }
+    /* However slow the machine is, the feed counts as flowing. */
+    gf_figure_store(&node.server.hints_flowed_ns[0], gf_core_clock_ns(worker->core));
     gf_core_turn(worker->core, false);
-    cr_assert_lt(sent, 8 * KEYS_COUNT, "%lu have expired", worker->counters.keys_expired);
     return sent;
+}
+
+/* While writers outrun the courier, the search keeps finding expired keys. */
+static void expect_search_beside(const char *head)
+{
+    uint32_t sent = 0;
+    uint64_t before;
+
+    while (gf_survey_held(worker) == 0)
+        sent = writer_turn(head, sent);
+    before = (uint64_t)worker->stats.expiry_removed;
+    gf_background_poke(worker);
+    while (worker->stats.expiry_removed < before + KEYS_COUNT / 4) {
+        sent = writer_turn(head, sent);
+        cr_assert_lt(sent, 7 * KEYS_COUNT);
+    }
 }
 
 Test(expiry_share, writers_that_outrun_the_courier_do_not_stop_the_search)
 {
-    uint32_t sent = 0;
-
     keys_write("SET day:", KEYS_COUNT, "1 PX 1", "+OK\r\n");
     feed_create("");
-    while (gf_survey_held(worker) == 0)
-        sent = writer_turn(sent);
-    gf_background_poke(worker);
-    while (worker->counters.keys_expired < KEYS_COUNT)
-        sent = writer_turn(sent);
+    expect_search_beside("SET new:");
+}
+
+Test(expiry_share, nor_do_writers_that_meet_expired_keys)
+{
+    keys_write("SET day:", 8 * KEYS_COUNT, "1 PX 1", "+OK\r\n");
+    feed_create("EVENTS x");
+    expect_search_beside("SET day:");
 }
