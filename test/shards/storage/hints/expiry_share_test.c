@@ -27,6 +27,7 @@ static void setup(void)
     node_start(&node, 1, configure);
     worker = node_enter(&node, 0);
     gf_tick_stop(worker);
+    worker->background->expire_paused = true; /* until there is a feed */
     node_client_open(&client, &node, 0);
 }
 
@@ -67,11 +68,12 @@ static void feed_create(const char *options)
     node_client_format(&client, "FEED.CREATE changes MAXLEN 100 %s\r\n", options);
     node_client_expect(&client, "+OK\r\n");
     gf_couriers_tick(worker);
+    worker->background->expire_paused = false;
 }
 
 static void expect_no_writer_held(const uint64_t *expired, uint64_t count)
 {
-    cr_assert_lt(*expired, count / 2);
+    cr_assert_eq(*expired, 0);
     gf_background_poke(worker);
     while (*expired < count) {
         gf_core_turn(worker->core, false);
@@ -122,13 +124,12 @@ static uint32_t writer_turn(const char *head, uint32_t sent)
 static void expect_search_beside(const char *head)
 {
     uint32_t sent = 0;
-    uint64_t before;
 
     while (gf_survey_held(worker) == 0)
         sent = writer_turn(head, sent);
-    before = (uint64_t)worker->stats.expiry_removed;
+    worker->stats.expiry_removed = 0;
     gf_background_poke(worker);
-    while (worker->stats.expiry_removed < before + KEYS_COUNT / 4) {
+    while (worker->stats.expiry_removed < KEYS_COUNT / 4) {
         sent = writer_turn(head, sent);
         cr_assert_lt(sent, 7 * KEYS_COUNT);
     }
