@@ -126,11 +126,13 @@ add_subdirectory(protocol)
 add_subdirectory(raft)
 add_subdirectory(modules)
 add_subdirectory(shards)
+set(GF_TOOLS backup cluster compare inspect rdb_import rdb_export) # installed beside the server
 if(GF_TESTS)
   enable_testing()
   if(GF_OWN_RUNNER)
     set(GF_TEST_MAIN ${CMAKE_SOURCE_DIR}/test/support/fork_main.c)
   endif()
+  set(GF_TEST_MODULES tally fault slow_disk)
   include(test/register.cmake)
   add_subdirectory(test)
   add_subdirectory(bench)
@@ -184,7 +186,7 @@ install(DIRECTORY ${CMAKE_BINARY_DIR}/include/gofish DESTINATION include COMPONE
 install(FILES test/module/tally.c test/module/recent.c test/module/alias.c test/module/greet.cc
         DESTINATION share/doc/gofish/examples COMPONENT headers)
 install(TARGETS gofish RUNTIME DESTINATION bin COMPONENT program)
-foreach(tool backup cluster compare inspect rdb_import rdb_export)
+foreach(tool IN LISTS GF_TOOLS)
   install(PROGRAMS $<TARGET_FILE:${tool}> DESTINATION bin RENAME gofish-$<TARGET_FILE_NAME:${tool}>
           COMPONENT program)
 endforeach()

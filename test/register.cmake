@@ -13,6 +13,7 @@ find_library(CRITERION_LIBRARY criterion REQUIRED)
 # LIMIT    the time limit without sanitizers.
 # LABELS   `sim`, `fuzz` and `lint` run at idle priority, and their limit is of CPU time.
 # NEEDS    what to build first, besides the program and each $<TARGET_FILE:...> in the command.
+#          The server brings GF_TOOLS and GF_TEST_MODULES with it, since tests find them by its path.
 # COVERS   files and folders whose change makes the gate prefer the test. The command's are added.
 # WAITS    the test mostly waits, so it takes one slot of tools/test instead of three.
 function(gf_add_test name)
@@ -24,6 +25,9 @@ function(gf_add_test name)
     list(APPEND test_NEEDS ${program})
   endif()
   string(REGEX MATCHALL "\\$<TARGET_FILE:[^>]+>" files "${test_COMMAND}")
+  if("$<TARGET_FILE:gofish>" IN_LIST files)
+    list(APPEND test_NEEDS ${GF_TOOLS} ${GF_TEST_MODULES})
+  endif()
   foreach(target IN LISTS test_NEEDS)
     list(APPEND files $<TARGET_FILE:${target}>)
   endforeach()

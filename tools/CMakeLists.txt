@@ -57,7 +57,7 @@ tool_test(soak debug tools/soak --build ${CMAKE_BINARY_DIR} --minutes 0 --first 
           ^parser_fuzz ^json_fuzz NEEDS parser_fuzz json_fuzz)
 tool_test(soak_tells_failures debug test/tools/soak_test.py ${CMAKE_BINARY_DIR} NEEDS parser_fuzz)
 tool_test(build_and_install release test/tools/build_test.py ${CMAKE_BINARY_DIR}
-          NEEDS gofish rdb_import rdb_export inspect cluster compare backup)
+          NEEDS gofish ${GF_TOOLS})
 # Its builds have idle priority, so it belongs in the background.
 tool_test(runner debug test/tools/runner_test.py LABELS lint)
 tool_test(gate quick test/tools/gate_test.py)

@@ -8,17 +8,17 @@ list(TRANSFORM redis PREPEND --redis=)
 set(layouts single leader spread cache)
 set(seeds   790    347    61     2722)
 foreach(layout seed IN ZIP_LISTS layouts seeds)
-  gf_add_test(mix_${layout} BUILDS release LIMIT 600 LABELS e2e soak NEEDS backup
+  gf_add_test(mix_${layout} BUILDS release LIMIT 600 LABELS e2e soak
               COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/mix.py --server $<TARGET_FILE:gofish>
                       ${layout} --seeds ${seed} --seconds 6 ${redis})
-  gf_add_test(mix_${layout}_cold BUILDS full LIMIT 600 LABELS e2e soak NEEDS backup
+  gf_add_test(mix_${layout}_cold BUILDS full LIMIT 600 LABELS e2e soak
               COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/mix.py --server $<TARGET_FILE:gofish>
                       ${layout} --cold --seeds ${seed} --seconds 6 ${redis})
   # Each can keep both CPUs busy.
   set_tests_properties(mix_${layout} mix_${layout}_cold PROPERTIES RESOURCE_LOCK mix)
 endforeach()
 # In this plan, cores borrow partitions while their owners queue writes and change settings.
-gf_add_test(mix_under_tsan BUILDS tsan LIMIT 600 LABELS e2e NEEDS backup
+gf_add_test(mix_under_tsan BUILDS tsan LIMIT 600 LABELS e2e
             COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/mix.py --server $<TARGET_FILE:gofish>
                     single --seeds 7101 --seconds 20 ${redis})
 

@@ -86,6 +86,17 @@ class Runner(unittest.TestCase):
         self.assertNotIn("plant (debug)", said)
         self.assertRegex((self.folder / "build/test-times.tsv").read_text(), r"search\t.*\t77\n")
 
+    def test_the_server_brings_its_tools_and_modules(self):
+        more = """
+            set(GF_TOOLS tool)
+            set(GF_TEST_MODULES module)
+            foreach(name gofish tool module)
+              add_executable(${name} good.c)
+            endforeach()
+            gf_add_test(beside BUILDS debug LIMIT 60 COMMAND sh -c "./tool && ./module" $<TARGET_FILE:gofish>)
+        """
+        self.expect(0, "\n1 passed, 0 failed\n", "beside", more=more)
+
     def test_an_unknown_part_is_an_error(self):
         self.assertIn("release-1, asan-1",
                       self.expect(1, "\n0 passed, 1 failed\n", "--thorough", "asan-2"))
