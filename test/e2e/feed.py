@@ -473,7 +473,9 @@ class Memory(Case):
     def test_expired_values_from_disk_keep_to_the_limit(self):
         self.start(*COLD_OPTIONS, "--hints-max-size", "4mb", "--cores", 1, "--enable-debug-command", "yes")
         keys = [f"k{n}" for n in range(400)]
-        self.send("DEBUG SET-ACTIVE-EXPIRE 0", *(["SET", key, os.urandom(50000), "PX", 3000] for key in keys))
+        self.send("DEBUG SET-ACTIVE-EXPIRE 0", *(["SET", key, os.urandom(50000)] for key in keys))
+        self.wait(lambda: self.figure("cold_keys") >= 200)
+        self.send(*(f"PEXPIRE {key} 3000" for key in keys))
         self.block()
         self.wait(lambda: self.send(f"PTTL {keys[-1]}") < 0)
         self.send("DEBUG SET-ACTIVE-EXPIRE 1")
