@@ -3,6 +3,7 @@
 
 import binascii
 import collections
+import itertools
 import unittest
 
 from cluster_nodes import Cluster
@@ -61,6 +62,24 @@ def stats(client, query, way=directly):
 def traffic(key):
     """Of a GET that finds nothing."""
     return len(encode(("GET", key))) + len("$-1\r\n")
+
+
+def check_own_locks(test, node):
+    """The node has the set "a". Nothing that a transaction or script has used is in its own way."""
+    counts = [("CLUSTER", "SLOT-STATS", "SLOTSRANGE", A, A), ("CLUSTER", "COUNTKEYSINSLOT", A),
+              ("CLUSTER", "GETKEYSINSLOT", A, 5)]
+    uses = [("PING",), ("SCARD", "a"), ("SINTERCARD", 2, "a", "a"), ("EXISTS", *"abcdefgh"), ("DBSIZE",)]
+    with node.client(SECONDS_MAX) as client:
+        expected = [directly(client, *words) for words in counts]
+    test.assertEqual(expected[1:], [1, [b"a"]])
+    for use, _ in itertools.product(uses, range(6)):   # a connection begins on any core
+        with node.client(SECONDS_MAX) as client:
+            for watch in [], [("WATCH", "a")]:
+                replies = client.pipeline([*watch, ("MULTI",), use, *counts, ("EXEC",)])
+                test.assertEqual(plain(replies[-1])[1:], expected, use)
+            for keys, (words, reply) in itertools.product(([], ["a"]), zip(counts, expected)):
+                script = f"redis.call({', '.join(map(repr, use))}) return redis.call(unpack(ARGV))"
+                test.assertEqual(directly(client, "EVAL", script, len(keys), *keys, *words), reply, use)
 
 
 class Case(ServerCase):
@@ -222,12 +241,14 @@ class SlotStats(Case):
         for _ in range(5):
             other.send_raw(encode(["SUNIONSTORE", "b", "a", "a"]))
             for _ in range(5):
-                self.assertGreater(directly(self.client, *words)[0][1][3], size / 2)
+                for way in WAYS:
+                    self.assertGreater(way(self.client, *words)[0][1][3], size / 2)
             other.read()
-        own = plain(self.client.pipeline([("MULTI",), ("SCARD", "a"), words, ("EXEC",)])[-1])[1]
-        self.assertGreater(own[0][1][3], size / 2)
-        own = directly(self.client, "EVAL", "return redis.call(unpack(ARGV))", 1, "a", *words)
-        self.assertGreater(own[0][1][3], size / 2)
+
+    def test_a_transaction_does_not_wait_for_itself(self):
+        self.enable("mem")
+        self.client.call("SADD", "a", *range(30000))
+        check_own_locks(self, self.server)
 
     def test_costs(self):
         self.enable("net")
@@ -292,6 +313,33 @@ class Nodes(unittest.TestCase):
             client.call("GET", "b")
         self.assertCountEqual([hot(client)["by-net-bytes"] for client in clients],
                               [[], [], [b"b", 3 * traffic("b")]])
+
+    def test_a_transaction_over_nodes_does_not_wait_for_itself(self):
+        cluster = self.enterContext(Spread(*OPTIONS, "--cluster-slot-stats-enabled", "mem", partitions=16, cores=2))
+        cluster.wait_settled()
+        cluster[0].call("SADD", "a", *range(30000))
+        [owner] = (node for node in cluster if plain(node.call("CLUSTER", "COUNTKEYSINSLOT", A)))
+        check_own_locks(self, owner)
+
+        count = ("CLUSTER", "COUNTKEYSINSLOT", A)
+        client = self.enterContext(owner.client(SECONDS_MAX))
+        client.pipeline([("CLIENT", "SETNAME", "me"), ("CONFIG", "SET", "slowlog-log-slower-than", 0),
+                         ("SLOWLOG", "RESET")])
+        in_transaction(client, *count)
+        self.assertEqual([entry[5] for entry in directly(client, "SLOWLOG", "GET", -1)
+                          if entry[3][:2] == [b"CLUSTER", b"COUNTKEYSINSLOT"]], [b"me"])
+
+    def test_a_count_in_a_transaction_without_keys_locks_no_node(self):
+        cluster = self.enterContext(Spread(*OPTIONS, "--busy-reply-threshold", 0, partitions=16))
+        cluster.wait_settled()
+        key = cluster.key_on(cluster[1])
+        gate = "redis.log(3, 'at the gate') while redis.call('EXISTS', KEYS[1]) == 0 do end"
+        self.enterContext(cluster[1].client()).send("EVAL", gate, 1, key)
+        cluster[1].wait_log("at the gate")
+        with cluster[0].client(SECONDS_MAX) as client:
+            replies = client.pipeline([("MULTI",), ("CLUSTER", "COUNTKEYSINSLOT", A), ("EXEC",)])
+        self.assertEqual(plain(replies[-1]), [0])
+        self.assertEqual(cluster[1].call("SCRIPT", "KILL"), OK)
 
 
 if __name__ == "__main__":

@@ -8,7 +8,6 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define MISSES_MAX 200u
 #define PATIENCE_NS UINT64_C(10000000000) /* long commands on one key may follow without end */
 #define STEP_KEYS 1024                    /* their slots take about 50 microseconds */
 
@@ -18,7 +17,6 @@ struct gf_key_walk gf_key_walk_of(struct gf_exec *x, uint32_t partition)
         .partition = partition,
         .db = x->db,
         .caller = gf_scripts_caller(gf_session_of(x)->conn),
-        .queued = gf_session_of(x)->queued,
     };
 }
 
@@ -60,13 +58,11 @@ static bool key_visit(void *context, struct gf_object *object)
     return true;
 }
 
-/* A transaction or script must not wait long: the key's holder may be waiting for its locks. */
 static bool walk_gives_up(const struct gf_worker *worker, struct gf_key_walk *walk)
 {
     if (walk->stopped_ns == 0)
         walk->stopped_ns = worker->core->now_ns;
-    walk->gave_up = walk->queued ? ++walk->misses == MISSES_MAX
-                                 : worker->core->now_ns - walk->stopped_ns > PATIENCE_NS;
+    walk->gave_up = worker->core->now_ns - walk->stopped_ns > PATIENCE_NS;
     return walk->gave_up;
 }
 
@@ -75,17 +71,13 @@ bool gf_key_walk_step(struct gf_worker *worker, struct gf_key_walk *walk,
 {
     const struct gf_partition *partition = worker->partitions[walk->partition];
     uint64_t now_ms =
-        walk->caller.has_all_keys ? walk->caller.now_us / 1000 : gf_core_now_ms(worker->core);
+        walk->caller.has_all_keys ? walk->caller.now_ms : gf_core_now_ms(worker->core);
     struct gf_keyspace *keyspace;
     struct step step = {.worker = worker, .walk = walk, .visit = visit, .context = context};
     uint64_t next = 0;
 
-    if (!walk->caller.has_all_keys && gf_locks_is_away(&worker->locks, walk->partition) &&
-        !(walk->queued && partition->owner == worker->core->id)) {
-        /* A later round finds it back, unless the transaction that asks has borrowed it. */
-        walk->gave_up = walk->queued && ++walk->misses == MISSES_MAX;
-        return walk->gave_up;
-    }
+    if (!walk->caller.has_all_keys && gf_locks_is_away(&worker->locks, walk->partition))
+        return false; /* a later round finds it back */
     keyspace = partition->databases[walk->db];
     if (keyspace)
         next = gf_keyspace_scan_while(keyspace, walk->cursor, STEP_KEYS, now_ms, key_visit, &step);

@@ -1,6 +1,9 @@
 /* A walk through the keys of a partition, in the rounds of a fanout command.
  *
  * As with SCAN, keys that are added or deleted meanwhile may or may not be seen.
+ *
+ * It waits for others' locks. So a transaction that asks has all keys of the node, or none
+ * (GF_COUNTS_KEYS): otherwise it could wait for itself, or for somebody who waits for it.
  */
 #pragma once
 
@@ -17,12 +20,10 @@ struct gf_key_walk {
     uint32_t partition;
     uint32_t db;
     struct gf_script_caller caller;
-    bool queued;       /* in a transaction or a script */
     bool reads_values; /* so it waits at a value that a long command is using */
     uint64_t cursor;
     uint64_t end;        /* the cursor in front of which it ends; 0: it sees all keys */
     uint64_t stopped_ns; /* since when it waits there; or 0 */
-    uint32_t misses;     /* steps of a queued walk that found that, or a partition on loan */
     bool gave_up;        /* it has waited enough: the answer is GF_MSG_SLOT_IN_USE */
 };
 

@@ -166,7 +166,6 @@ void gf_memory_sample(struct gf_exec *x)
     walk.cursor = slice * width;
     walk.end = walk.cursor + width;
     walk.reads_values = true;
-    walk.queued = false; /* it is in no transaction, and its job over nodes holds no lock */
 
     sample = gf_container(gf_fanout_command_create(x, &sample_kind), struct sample_fanout, fanout);
     sample->user = gf_session_of(x)->conn->session.user;

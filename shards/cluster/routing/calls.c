@@ -237,9 +237,14 @@ static bool has_cursor(const struct gf_call *call)
     return (call->command->flags & GF_CURSOR) || (call->command->traits & GF_ROUTED_ONLY);
 }
 
+static bool counts_own_keys(const struct gf_call *call)
+{
+    return (call->command->traits & GF_COUNTS_KEYS) != 0;
+}
+
 static bool needs_all_keys(const struct gf_call *call)
 {
-    return (call->command->flags & GF_ALL_KEYS) || has_cursor(call);
+    return (call->command->flags & GF_ALL_KEYS) || has_cursor(call) || counts_own_keys(call);
 }
 
 /* One stop of a SCAN runs on the node of its cursor; any node can refuse a wrong cursor. A read on
@@ -247,7 +252,7 @@ static bool needs_all_keys(const struct gf_call *call)
 static void run_on_all(struct gf_coordinator *c, const struct gf_call *call)
 {
     struct gf_worker *worker = c->batch->hold.worker;
-    bool is_own = gf_caller_walks_one_core(&call->caller, call->command);
+    bool is_own = gf_caller_walks_one_core(&call->caller, call->command) || counts_own_keys(call);
     bool has_one_stop = is_own || has_cursor(call);
     uint32_t partition = 0;
     struct gf_party *scanner = NULL;
@@ -475,6 +480,16 @@ static void run_by_own_name(struct gf_coordinator *c, struct gf_call call,
     gf_free(GF_MEMORY_OTHER, words);
 }
 
+/* An EXEC that holds nothing is in nobody's way, and needs no other node. */
+static bool counts_without_locks(const struct gf_batch *batch)
+{
+    const struct gf_directory *directory = batch->hold.worker->directory;
+    const struct gf_coordinator *c = batch->coordinator;
+
+    return (!batch->run && !c->has_token && c->keys.count == 0) ||
+           gf_cluster_map_owned(&directory->map, directory->self) == 0;
+}
+
 bool gf_calls_on_keys(struct gf_batch *batch, struct gf_call *call,
                       enum gf_txn_verdict *ret_verdict)
 {
@@ -483,6 +498,8 @@ bool gf_calls_on_keys(struct gf_batch *batch, struct gf_call *call,
     struct gf_coordinator *c = NULL;
     struct gf_keys keys;
 
+    if (counts_own_keys(call) && counts_without_locks(batch))
+        return false;
     gf_keys_init(&keys, call->command, call->words, call->words_count);
     if (keys.count > GF_KEYS_INSIDE)
         places = gf_alloc(GF_MEMORY_OTHER, keys.count * sizeof(*places));

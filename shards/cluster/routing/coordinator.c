@@ -611,6 +611,13 @@ static enum gf_txn_verdict exec_run(struct gf_coordinator *c, struct gf_job *job
     return c->failure;
 }
 
+/* The plan of an EXEC does not know the keys that it watches over nodes. */
+static bool counts_beside_watches(const struct gf_job *job)
+{
+    return job->transaction && job->transaction->counts_keys && job->conn->remote &&
+           !gf_list_empty(&job->conn->remote->watches);
+}
+
 /* The token comes first, so that nobody waits for it with keys. */
 enum gf_txn_verdict gf_coordinator_run(struct gf_batch *batch, struct gf_job *job)
 {
@@ -618,7 +625,7 @@ enum gf_txn_verdict gf_coordinator_run(struct gf_batch *batch, struct gf_job *jo
     bool writes = !job->script.program || (gf_eval_habits(&job->script) & GF_HABIT_WRITES);
     enum gf_txn_verdict verdict = GF_TXN_GO;
 
-    if (job->wants_token || (job->roams && writes))
+    if (job->wants_token || (job->roams && writes) || counts_beside_watches(job))
         verdict = gf_node_locks_want_token(batch);
     if (verdict == GF_TXN_GO && job->transaction)
         verdict = exec_run(c, job);

@@ -7,12 +7,14 @@
 #include "modules/keyspace/stub.h"
 #include "modules/registry.h"
 #include "modules/row.h"
+#include "modules/trait.h"
 #include "shards/base/placement/wire_format.h"
 #include "shards/cluster/ownership/parcel.h"
 #include "shards/cluster/routing/job.h"
 #include "shards/cluster/routing/undo.h"
 #include "shards/cluster/routing/where.h"
 #include "shards/cluster/transport/resp.h"
+#include "shards/execution/clients/conn.h"
 #include "shards/execution/jobs/job_fiber.h"
 #include "shards/execution/run/execute.h"
 #include "shards/execution/scripts/cold_keys.h"
@@ -97,6 +99,22 @@ static void call_uncount(struct gf_worker *worker, const struct gf_call *call)
         gf_histogram_add(stats->histogram, call->duration_ns, UINT64_MAX); /* -1 */
 }
 
+/* A session command that counts this node's keys runs in the hold that has them. As on any own
+ * circuit, only the coordinator shows it to monitors and the slow log. */
+static bool count_step(const struct step *step, const struct gf_call *call)
+{
+    struct gf_conn *conn = gf_call_conn(step->batch, call);
+
+    conn->session.is_circuit = true;
+    conn->session.on_core_port = call->caller.one_core && !call->in_script;
+    if (step->batch->hold.all_since_ms == 0 ||
+        gf_call_on_conn_here(step->batch, call, conn) != GF_TXN_GO)
+        (void)answer_with(step, "@0\r\n");
+    conn->session.is_circuit = false;
+    conn->session.on_core_port = false;
+    return true;
+}
+
 static bool call_step(const struct step *step)
 {
     struct gf_call call = {.words = step->words + CALL_HEAD,
@@ -118,8 +136,11 @@ static bool call_step(const struct step *step)
     call.is_probe = mode & GF_CALL_PROBE;
     call.command = gf_registry_find_words(step->worker->plugins->registry, call.words,
                                           call.words_count, &container);
-    if (!call.command || !gf_command_arity_ok(call.command, call.words_count) ||
-        (call.command->flags & GF_HOME) || !call.command->run)
+    if (!call.command || !gf_command_arity_ok(call.command, call.words_count) || !call.command->run)
+        return answer_error(step, GF_MSG_CLUSTER_MODULE);
+    if (call.command->traits & GF_COUNTS_KEYS)
+        return count_step(step, &call);
+    if (call.command->flags & GF_HOME)
         return answer_error(step, GF_MSG_CLUSTER_MODULE);
     if (!keys_are_held(step, &call))
         return answer_with(step, "@0\r\n");

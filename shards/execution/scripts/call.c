@@ -335,8 +335,8 @@ bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes
     return count == 1;
 }
 
-/* A hold that wanted all keys of this node could wait for its own participant. A plain EXEC counts
- * keys as a command outside a transaction does, without a lock. */
+/* A hold that wanted all keys of this node could wait for its own participant. A plain EXEC has
+ * taken what it needs at its start. */
 enum gf_txn_verdict gf_call_on_conn_here(struct gf_batch *batch, const struct gf_call *call,
                                          struct gf_conn *conn)
 {
@@ -361,9 +361,16 @@ enum gf_txn_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call
                                     struct gf_conn *conn)
 {
     const struct gf_over_nodes_hooks *hooks = batch->hold.worker->scripts->over_nodes;
+    struct gf_call step = *call;
+    enum gf_txn_verdict verdict;
 
     if (call->command->traits & GF_COMPOUND)
         return gf_compound_run(batch, call, conn);
+    if (batch->coordinator && (call->command->traits & GF_COUNTS_KEYS) &&
+        hooks->on_keys(batch, &step, &verdict)) {
+        gf_call_report(&step, conn);
+        return verdict;
+    }
     if (hooks && !batch->job->is_plain && hooks->on_conn(batch, call, conn))
         return GF_TXN_GO;
     return gf_call_on_conn_here(batch, call, conn);
@@ -376,6 +383,7 @@ struct gf_script_caller gf_scripts_caller(const struct gf_conn *conn)
     if (!batch || batch->call_conn != conn)
         return (struct gf_script_caller){.now_us = conn->worker->core->wall_us};
     return (struct gf_script_caller){.now_us = batch->now_us,
+                                     .now_ms = batch->hold.slice.now_ms,
                                      .has_all_keys = batch->hold.all_since_ms != 0};
 }
 

@@ -260,13 +260,16 @@ static bool job_add_command(struct gf_job *job, const struct gf_queued *queued)
            gf_sort_has_patterns(queued->command, queued->words, queued->words_count);
 }
 
-/* Beside a script, or over nodes: it counts keys, or may replace a function. */
+/* Beside a script, or over nodes: INFO counts keys, or a function may be replaced. The plan has
+ * decided about GF_COUNTS_KEYS. */
 static bool any_roams(const struct gf_transaction *transaction)
 {
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
         const struct gf_queued *queued = &transaction->commands[i];
         const struct gf_command *command = queued->command;
 
+        if (command->traits & GF_COUNTS_KEYS)
+            continue;
         if (gf_call_counts_keys(command, queued->words, queued->words_count) ||
             ((command->flags & GF_NOSCRIPT) && !(command->traits & (GF_RUNS_SCRIPT | GF_SEARCHES))))
             return true;

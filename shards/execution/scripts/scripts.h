@@ -71,6 +71,7 @@ bool gf_scripts_is_missing(const struct gf_conn *conn);
 /* What a session command must know if a script calls it. */
 struct gf_script_caller {
     uint64_t now_us; /* the time of day, which stands still during a script */
+    uint64_t now_ms; /* with `has_all_keys`: the time by which its keys expire */
     bool
         has_all_keys; /* until the answer, every core may read its partitions, even those on loan */
 };

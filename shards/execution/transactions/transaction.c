@@ -109,6 +109,7 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_ahead *ahead,
     transaction->flags |= command->flags;
     transaction->has_scripts |= calls || (command->traits & (GF_RUNS_SCRIPT | GF_COMPOUND));
     transaction->needs_job |= calls || !is_plain(command, words, count);
+    transaction->counts_keys |= (command->traits & GF_COUNTS_KEYS) != 0;
     transaction->has_strict |= gf_command_is_strict(command);
     transaction->has_effects |=
         (command->flags & (GF_WRITE | GF_MAY_REPLICATE)) && !gf_command_is_strict_read(command);

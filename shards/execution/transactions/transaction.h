@@ -59,6 +59,7 @@ struct gf_transaction {
     bool has_scripts;    /* or compound commands */
     bool needs_job;      /* one of them is not plain, or REPLICAOF's source has sent it */
     bool needs_all_keys; /* known once it has a plan */
+    bool counts_keys;    /* one of them has GF_COUNTS_KEYS */
     bool has_strict;     /* commands (modules/strict.h) */
     bool has_effects;    /* it is too late for a command with GF_GUARDS */
     bool is_over_nodes;  /* its EXEC has a coordinator (routing/) */

@@ -48,13 +48,15 @@ void gf_transaction_plan(struct gf_plan *all, struct gf_transaction *transaction
         if (gf_command_has_keys(queued->command) && !keys_add(all, queued))
             transaction->needs_all_keys = true;
     }
-    GF_ASSERT(transaction->needs_job || !transaction->needs_all_keys);
     for (struct gf_link *link = gf_list_peek_front(watches); link;
          link = gf_list_next(watches, link)) {
         const struct gf_watch *watch = gf_container(link, struct gf_watch, link);
 
         gf_plan_add_key(all, watch->partition, watch->hash);
     }
+    transaction->needs_all_keys |=
+        transaction->counts_keys && (all->keys_count > 0 || transaction->has_scripts);
+    GF_ASSERT(transaction->needs_job || !transaction->needs_all_keys);
 }
 
 struct gf_request *gf_transaction_request(struct gf_conn *conn, struct gf_transaction *transaction)
