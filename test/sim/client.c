@@ -190,6 +190,8 @@ static void request_answer(struct sim_client *client, struct sim_request *reques
     if (client->track && reply)
         client->track->answered++;
     ++*client->ticks;
+    client->was_served_late = client->finished && request->waits_ns != 0 && reply &&
+                              reply->kind != SIM_REPLY_NULL && reply->kind != SIM_REPLY_ERROR;
     if (reply && sim_reply_is_full(reply) && !sim_fill_was_full(client->world, request->sent_ns))
         sim_fail(client->world, "client %d is refused a write, but the disk has room", client->id);
     request->answered(request, reply);
@@ -271,8 +273,9 @@ static void client_read_fire(struct sim_event *event)
                          : sim_read(client->socket, client->in.data + client->in.size, size);
     if (result < 0 || (result == 0 && sim_at_end(client->socket))) {
         sim_note(client->world, "client loses", client->id, result);
+        /* The server may have seen it finish while it was blocked (blocking/waiters.h). */
         if (result == 0 && client->finished && client->requests_count > 0 && client->must_answer &&
-            client->accused == 0 && !sim_client_waits(client))
+            client->accused == 0 && !sim_client_waits(client) && !client->was_served_late)
             sim_fail(client->world, "client %d: the end came before %u answers", client->id,
                      client->requests_count);
         sim_client_close(client, false);
@@ -333,6 +336,7 @@ void sim_client_connect(struct sim_client *client, struct sim_machine *machine, 
     client->resp = 2;
     client->finishing = false;
     client->finished = false;
+    client->was_served_late = false;
     client->accused = 0;
     client->condemned_tick = 0;
     client->server_id = 0;

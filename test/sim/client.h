@@ -68,6 +68,7 @@ struct sim_client {
     uint8_t resp;                /* protocol of the last answer: 2 or 3                    */
     bool finishing;              /* it sends what is queued, then says that it is done ... */
     bool finished;               /* ... and has; it reads on                               */
+    bool was_served_late;        /* its last answer came after that, and ended a wait for keys */
     bool must_answer;            /* the server does not stop: what was asked is answered   */
     /* A status that answers nothing: what a monitor sees. Or NULL: there must be none.    */
     void (*line)(struct sim_client *client, struct gf_bytes text);

@@ -16,6 +16,9 @@
  * locked elsewhere. The timer has three exceptions. A command never times out before it has seen
  * its keys. An XREAD that was woken in time still reads. A strict command, or one of a loaded
  * module, gets a last run, in which it words its own answer.
+ *
+ * A blocked client that shuts its socket for sending has disconnected. It still gets what another
+ * core has just popped for it, but as in Redis, the rest of its pipeline does not run.
  */
 #pragma once
 
