@@ -18,6 +18,10 @@ KEYS = sorted([b"key%d" % i for i in range(100)] + TAGGED)
 A, B = 15495, 3300   # the slots of "a" and "b"
 
 
+def slot_of(key):
+    return binascii.crc_hqx(key, 0) % 16384
+
+
 def directly(client, *words):
     return plain(client.call(*words))
 
@@ -217,7 +221,7 @@ class SlotStats(Case):
     def test_keys_are_counted(self):
         keys = [b"%d" % i for i in range(4000)]
         fill(self.client, keys + [b"{b}%d" % i for i in range(2500)])
-        counts = collections.Counter([binascii.crc_hqx(key, 0) % 16384 for key in keys] + [B] * 2500)
+        counts = collections.Counter([slot_of(key) for key in keys] + [B] * 2500)
         largest = sorted(counts, key=lambda slot: (-counts[slot], slot))[:16]
         for way in (directly, in_script):
             self.assertEqual(list(stats(self.client, "ORDERBY key-count", way).items()),
@@ -329,16 +333,45 @@ class Nodes(unittest.TestCase):
         self.assertEqual([entry[5] for entry in directly(client, "SLOWLOG", "GET", -1)
                           if entry[3][:2] == [b"CLUSTER", b"COUNTKEYSINSLOT"]], [b"me"])
 
-    def test_a_count_in_a_transaction_without_keys_locks_no_node(self):
+    def test_a_script_that_was_passed_on_shows_its_count_once(self):
+        cluster = self.enterContext(Spread(*OPTIONS, "--slowlog-log-slower-than", 0, partitions=16))
+        cluster.wait_settled()
+        keys = cluster.key_on(cluster[1]), cluster.key_on(cluster[2])
+        script = "redis.call('GET', ARGV[1]) return redis.call('CLUSTER', 'COUNTKEYSINSLOT', 0)"
+        self.assertEqual(plain(cluster[0].call("EVAL", script, 1, *keys)), 0)
+        entries = [entry[3][:2] for node in cluster for entry in plain(node.call("SLOWLOG", "GET", -1))]
+        self.assertEqual(entries.count([b"CLUSTER", b"COUNTKEYSINSLOT"]), 1)
+
+    def test_a_script_that_has_left_its_node_counts_no_key_that_it_finds_expired(self):
+        cluster = self.enterContext(Spread(*OPTIONS, "--script-trust-tags", "yes", "--enable-debug-command", "yes",
+                                           partitions=16))
+        cluster.wait_settled()
+        own, brief, far = cluster.key_on(cluster[0]), cluster.key_on(cluster[0], "brief"), cluster.key_on(cluster[1])
+        script = """redis.call('INCR', KEYS[1])
+                    if #ARGV == 0 then return {} end
+                    for _ = 1, 5e7 do end
+                    redis.call('GET', ARGV[1])
+                    return {redis.call('CLUSTER', 'COUNTKEYSINSLOT', ARGV[3]), redis.call('EXISTS', ARGV[2])}"""
+        with cluster[0].client(SECONDS_MAX) as client:
+            run_script = ("EVAL", script, 1, f"{{{own}}}")
+            replies = client.pipeline([("DEBUG", "SET-ACTIVE-EXPIRE", 0), run_script, run_script,
+                                       ("SET", brief, 1, "PX", 50), (*run_script, far, brief, slot_of(brief.encode()))])
+        count, exists = plain(replies[-1])
+        self.assertEqual(count, exists)
+
+    def test_a_count_in_a_transaction_locks_no_other_node(self):
         cluster = self.enterContext(Spread(*OPTIONS, "--busy-reply-threshold", 0, partitions=16))
         cluster.wait_settled()
-        key = cluster.key_on(cluster[1])
+        own, key, far = map(cluster.key_on, cluster)
         gate = "redis.log(3, 'at the gate') while redis.call('EXISTS', KEYS[1]) == 0 do end"
         self.enterContext(cluster[1].client()).send("EVAL", gate, 1, key)
         cluster[1].wait_log("at the gate")
         with cluster[0].client(SECONDS_MAX) as client:
-            replies = client.pipeline([("MULTI",), ("CLUSTER", "COUNTKEYSINSLOT", A), ("EXEC",)])
-        self.assertEqual(plain(replies[-1]), [0])
+            count = ("CLUSTER", "COUNTKEYSINSLOT", slot_of(own.encode()))
+            for watch, uses, expected in (([], [], [0]), ([("WATCH", own)], [], [0]),
+                                          ([], [("INCR", far)], [1, 0]), ([], [("INCR", own)], [1, 1])):
+                replies = client.pipeline([*watch, ("MULTI",), *uses, count, ("EXEC",)])
+                self.assertEqual(plain(replies[-1]), expected)
         self.assertEqual(cluster[1].call("SCRIPT", "KILL"), OK)
 
 

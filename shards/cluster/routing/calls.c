@@ -252,7 +252,7 @@ static bool needs_all_keys(const struct gf_call *call)
 static void run_on_all(struct gf_coordinator *c, const struct gf_call *call)
 {
     struct gf_worker *worker = c->batch->hold.worker;
-    bool is_own = gf_caller_walks_one_core(&call->caller, call->command) || counts_own_keys(call);
+    bool is_own = gf_caller_walks_one_core(&call->caller, call->command);
     bool has_one_stop = is_own || has_cursor(call);
     uint32_t partition = 0;
     struct gf_party *scanner = NULL;
@@ -280,6 +280,15 @@ static void run_on_all(struct gf_coordinator *c, const struct gf_call *call)
         run_on_party(c, scanner, call);
     else if (has_one_stop || !gf_coordinator_await(c) || !gf_calls_merge(&c->round, call, NULL, 0))
         (void)gf_coordinator_fail(c, GF_TXN_LOST);
+}
+
+/* A transaction that has not locked its node at its start may want further keys. Their partitions
+ * could be on the way to this node, so it locks all nodes, which ends the moves first. */
+static void run_here(struct gf_coordinator *c, const struct gf_call *call)
+{
+    learn_roaming(c->batch);
+    if ((c->here || (gf_node_locks_want_all(c) && gf_node_locks_want_here(c))) && may_run(c, call))
+        run_on_party(c, c->here, call);
 }
 
 /* The only party of the command's keys; or NULL. */
@@ -473,21 +482,19 @@ static void run_by_own_name(struct gf_coordinator *c, struct gf_call call,
         call.words = words = memcpy(gf_alloc(GF_MEMORY_OTHER, size), call.words, size);
         words[0] = gf_bytes_of(named->name);
     }
-    if (needs_all_keys(&call))
+    if (counts_own_keys(&call))
+        run_here(c, &call);
+    else if (needs_all_keys(&call))
         run_on_all(c, &call);
     else
         run_on_keys(c, &call, keys, places);
     gf_free(GF_MEMORY_OTHER, words);
 }
 
-/* An EXEC that holds nothing is in nobody's way, and needs no other node. */
+/* An EXEC that holds nothing is in nobody's way. */
 static bool counts_without_locks(const struct gf_batch *batch)
 {
-    const struct gf_directory *directory = batch->hold.worker->directory;
-    const struct gf_coordinator *c = batch->coordinator;
-
-    return (!batch->run && !c->has_token && c->keys.count == 0) ||
-           gf_cluster_map_owned(&directory->map, directory->self) == 0;
+    return !batch->run && !batch->coordinator->has_token && batch->coordinator->keys.count == 0;
 }
 
 bool gf_calls_on_keys(struct gf_batch *batch, struct gf_call *call,

@@ -286,6 +286,7 @@ void gf_coordinator_release(struct gf_coordinator *c)
 {
     participants_abort(c, false);
     gf_touched_clear(&c->keys);
+    c->here = NULL;
     gf_free(GF_MEMORY_OTHER, (void *)c->holders);
     c->holders = NULL;
 }
@@ -605,17 +606,14 @@ static enum gf_txn_verdict exec_run(struct gf_coordinator *c, struct gf_job *job
     if (!gf_watches_lock(c, job))
         return c->failure == GF_TXN_NO_MEMORY ? exec_refuse_for_room(c, &reply) : c->failure;
     c->needs_room = false;
+    /* Now it can still begin again. One that roams locks all nodes when it counts (calls.c). */
+    if (job->transaction->counts_keys && !job->roams && c->keys.count > 0 &&
+        !gf_node_locks_want_here(c))
+        return c->failure;
     if (gf_watches_check(c, job->conn))
         return queue_run(c, job);
     gf_reply_null_array(&reply);
     return c->failure;
-}
-
-/* The plan of an EXEC does not know the keys that it watches over nodes. */
-static bool counts_beside_watches(const struct gf_job *job)
-{
-    return job->transaction && job->transaction->counts_keys && job->conn->remote &&
-           !gf_list_empty(&job->conn->remote->watches);
 }
 
 /* The token comes first, so that nobody waits for it with keys. */
@@ -625,7 +623,7 @@ enum gf_txn_verdict gf_coordinator_run(struct gf_batch *batch, struct gf_job *jo
     bool writes = !job->script.program || (gf_eval_habits(&job->script) & GF_HABIT_WRITES);
     enum gf_txn_verdict verdict = GF_TXN_GO;
 
-    if (job->wants_token || (job->roams && writes) || counts_beside_watches(job))
+    if (job->wants_token || (job->roams && writes))
         verdict = gf_node_locks_want_token(batch);
     if (verdict == GF_TXN_GO && job->transaction)
         verdict = exec_run(c, job);

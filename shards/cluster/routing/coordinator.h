@@ -17,6 +17,7 @@ struct gf_coordinator {
     struct gf_touched keys;    /* that it has; `declared_by` is the index of the party */
     struct gf_touched large;   /* with `asks_large`: those without an undo record (steps.h) */
     struct gf_party *own;      /* stands for the job's own hold; NULL if that takes no keys */
+    struct gf_party *here;     /* after gf_node_locks_want_here: it has all keys of this node */
     struct gf_undo own_undo;   /* of what that hold writes once the transaction has begun */
     struct gf_party **holders; /* with copies: by partition, the party that has used it; owned */
     bool has_time;             /* that of the batch is final (time.h) */

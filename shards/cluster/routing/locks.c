@@ -434,6 +434,37 @@ bool gf_node_locks_want_all(struct gf_coordinator *c)
     return c->has_all;
 }
 
+static enum answer here_ask(struct gf_coordinator *c, struct gf_party **ret_party)
+{
+    uint16_t self = c->batch->hold.worker->directory->self;
+
+    if (self == GF_NO_NODE)
+        return BOUNCED;
+    for (uint32_t i = 0; i < c->round.count; i++)
+        c->round.parties[i]->is_asked = false;
+    *ret_party = party_of_node(c, self);
+    lock_send(c, *ret_party, GF_LOCK_HERE);
+    return answers_await(c, stray_patience_of(c));
+}
+
+bool gf_node_locks_want_here(struct gf_coordinator *c)
+{
+    struct gf_party *party = c->own;
+
+    GF_ASSERT(!c->here && c->failure == GF_TXN_GO && (!c->own || c->has_all));
+    if (!c->own) {
+        enum answer answer;
+
+        while ((answer = here_ask(c, &party)) == BOUNCED && may_ask_again(c))
+            continue;
+        if (answer != GRANTED)
+            return gf_coordinator_fail(c, GF_TXN_RESTART);
+        gf_txn_time_share(c);
+    }
+    c->here = party;
+    return true;
+}
+
 enum gf_txn_verdict gf_node_locks_want_token(struct gf_batch *batch)
 {
     struct gf_coordinator *c = batch->coordinator;

@@ -21,6 +21,10 @@ bool gf_node_locks_try_each(struct gf_coordinator *c, const struct gf_hold_key *
  * not the token's are those of the owners; the job's own hold stands for this node. */
 bool gf_node_locks_want_all(struct gf_coordinator *c);
 
+/* gf_node_locks_want_here - all keys of this node, whatever the others do. Sets c->here.
+ * No partition can arrive meanwhile, so the transaction should have all its other keys. */
+bool gf_node_locks_want_here(struct gf_coordinator *c);
+
 /* gf_node_locks_want_token - the cluster's: that of the node which owns partition 0. */
 enum gf_txn_verdict gf_node_locks_want_token(struct gf_batch *batch);
 

@@ -173,7 +173,7 @@ static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct
         gf_hold_try_each(hold, lock->keys, lock->count);
     if (lock->mode == GF_LOCK_STAY || lock->mode == GF_LOCK_EACH)
         return GF_TXN_GO;
-    if (lock->mode == GF_LOCK_ALL)
+    if (lock->mode == GF_LOCK_ALL || lock->mode == GF_LOCK_HERE)
         return gf_hold_want_all(hold);
     if (lock->mode == GF_LOCK_TRY || must_give_way(hold, lock))
         return gf_hold_try(hold, lock->keys, lock->count) ? GF_TXN_GO : GF_TXN_RESTART;

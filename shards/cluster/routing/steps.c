@@ -105,12 +105,12 @@ static bool count_step(const struct step *step, const struct gf_call *call)
 {
     struct gf_conn *conn = gf_call_conn(step->batch, call);
 
-    conn->session.is_circuit = true;
+    conn->session.is_step = true;
     conn->session.on_core_port = call->caller.one_core && !call->in_script;
     if (step->batch->hold.all_since_ms == 0 ||
         gf_call_on_conn_here(step->batch, call, conn) != GF_TXN_GO)
         (void)answer_with(step, "@0\r\n");
-    conn->session.is_circuit = false;
+    conn->session.is_step = false;
     conn->session.on_core_port = false;
     return true;
 }

@@ -59,6 +59,7 @@ enum gf_lock_mode {
     GF_LOCK_TOKEN, /* the node's token (scripts/README.md) */
     GF_LOCK_STAY,  /* no key, with the checks of ALL; no partition leaves a participant's node */
     GF_LOCK_EACH,  /* those that are free; it answers a string with 0 or 1 for each; version 3 */
+    GF_LOCK_HERE,  /* ALL without its checks; only to the coordinator's own node */
 };
 
 enum gf_step_flag {

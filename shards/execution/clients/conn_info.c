@@ -49,6 +49,8 @@ bool gf_conn_is_own_circuit(const struct gf_conn *conn)
 {
     const struct gf_directory *directory = conn->worker->directory;
 
+    if (conn->session.is_step)
+        return true;
     return conn->session.is_circuit && directory && directory->self != GF_NO_NODE &&
            gf_life_has_client(directory->map.nodes[directory->self].life, conn->session.id);
 }

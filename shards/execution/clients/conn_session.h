@@ -59,6 +59,7 @@ struct gf_session {
     bool from_peer;           /* another node of the cluster opened it */
     bool is_circuit;          /* ... as a circuit of a relay, without a socket (transport/) */
     bool is_stream;           /* ... or as a stream on one (transport/circuit.h) */
+    bool is_step;             /* it stands for a participant's own circuit (routing/steps.c) */
     bool read_only;           /* READONLY: a follower may answer its reads               */
     bool needs_tls;           /* came in on a port that takes no plain clients */
     uint32_t waited_ms;       /* of a circuit: its blocking command has waited so long elsewhere */

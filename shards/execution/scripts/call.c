@@ -340,17 +340,19 @@ bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes
 enum gf_txn_verdict gf_call_on_conn_here(struct gf_batch *batch, const struct gf_call *call,
                                          struct gf_conn *conn)
 {
-    enum gf_txn_verdict verdict;
+    bool counts =
+        !batch->job->is_plain && gf_call_counts_keys(call->command, call->words, call->words_count);
+    enum gf_txn_verdict verdict = counts && !batch->coordinator ? want_all(batch) : GF_TXN_GO;
     struct gf_late_view view;
 
-    if (batch->coordinator || batch->job->is_plain ||
-        !gf_call_counts_keys(call->command, call->words, call->words_count)) {
+    if (verdict != GF_TXN_GO)
+        return verdict;
+    GF_ASSERT(!(call->command->traits & GF_COUNTS_KEYS) || batch->hold.all_since_ms != 0 ||
+              batch->hold.touched.count == 0); /* key_walk.h */
+    if (!counts || batch->hold.all_since_ms == 0) {
         run_on_conn(batch, call, conn);
         return GF_TXN_GO;
     }
-    verdict = want_all(batch);
-    if (verdict != GF_TXN_GO)
-        return verdict;
     gf_late_view_open(&view, &batch->hold, call);
     run_on_conn(batch, call, conn);
     gf_late_view_close(&view);
@@ -361,15 +363,17 @@ enum gf_txn_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call
                                     struct gf_conn *conn)
 {
     const struct gf_over_nodes_hooks *hooks = batch->hold.worker->scripts->over_nodes;
-    struct gf_call step = *call;
-    enum gf_txn_verdict verdict;
 
     if (call->command->traits & GF_COMPOUND)
         return gf_compound_run(batch, call, conn);
-    if (batch->coordinator && (call->command->traits & GF_COUNTS_KEYS) &&
-        hooks->on_keys(batch, &step, &verdict)) {
-        gf_call_report(&step, conn);
-        return verdict;
+    if (batch->coordinator && (call->command->traits & GF_COUNTS_KEYS)) {
+        struct gf_call step = *call;
+        enum gf_txn_verdict verdict;
+
+        if (hooks->on_keys(batch, &step, &verdict)) {
+            gf_call_report(&step, conn);
+            return verdict;
+        }
     }
     if (hooks && !batch->job->is_plain && hooks->on_conn(batch, call, conn))
         return GF_TXN_GO;

@@ -54,8 +54,10 @@ void gf_transaction_plan(struct gf_plan *all, struct gf_transaction *transaction
 
         gf_plan_add_key(all, watch->partition, watch->hash);
     }
+    /* Over nodes, that would be the keys of all nodes; the coordinator asks for less. */
     transaction->needs_all_keys |=
-        transaction->counts_keys && (all->keys_count > 0 || transaction->has_scripts);
+        transaction->counts_keys &&
+        (transaction->has_scripts || (all->keys_count > 0 && !transaction->is_over_nodes));
     GF_ASSERT(transaction->needs_job || !transaction->needs_all_keys);
 }
 
