@@ -19,6 +19,7 @@ struct reserve {
     size_t kept_size;     /* for all threads */
     size_t promised_size; /* the sum over all threads */
     _Atomic bool is_capped;
+    _Atomic int needy_count; /* threads whose last gf_reserve_share_need said so */
 };
 
 /* tidy: allow mutable - the reserve of the one address space; guarded by its lock */
@@ -32,6 +33,9 @@ static _Thread_local size_t refusals_here;
 
 /* tidy: allow mutable - how often each thread has opened the reserve, and not closed it */
 static _Thread_local size_t openings_here;
+
+/* tidy: allow mutable - each thread's own part of reserve.needy_count */
+static _Thread_local bool is_needy_here;
 
 static size_t size_round(size_t size)
 {
@@ -166,6 +170,14 @@ void gf_reserve_close(void)
 bool gf_reserve_is_open(void)
 {
     return openings_here > 0;
+}
+
+bool gf_reserve_share_need(bool is_needy)
+{
+    if (is_needy != is_needy_here)
+        atomic_fetch_add(&reserve.needy_count, is_needy ? 1 : -1);
+    is_needy_here = is_needy;
+    return atomic_load(&reserve.needy_count) > 0;
 }
 
 size_t gf_reserve_refusals(void)

@@ -45,6 +45,12 @@ void gf_reserve_close(void);
 /* gf_reserve_is_open - to this thread, which should take no more than it needs. */
 bool gf_reserve_is_open(void);
 
+/* gf_reserve_share_need - says whether this thread may soon have to draw on the reserve.
+ * That holds until the thread calls again.
+ * Returns    whether it holds for any thread
+ */
+bool gf_reserve_share_need(bool is_needy);
+
 /* gf_reserve_refusals - how often the system has refused memory to this thread. It tells why
  * something has failed that gives no reason. gf_reserve_note_refusal - counts one. */
 size_t gf_reserve_refusals(void);

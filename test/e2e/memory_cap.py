@@ -125,7 +125,7 @@ class Requests(unittest.TestCase):
         self.check_serves()
 
     def test_a_full_server_refuses_writes_until_there_is_room(self):
-        """Each core looks at its own heap, so a write may still be taken between refused ones."""
+        """The cores stop one by one, so a write may still be taken between refused ones."""
         self.leave(64)
         replies = [self.client.call("SET", i, PIECE[:20000]) for i in range(15000)]
         taken = replies.count(resp.OK)
@@ -134,6 +134,16 @@ class Requests(unittest.TestCase):
         self.assertEqual(self.client.call("DBSIZE"), resp.number(taken))
         self.client.call("FLUSHALL", "SYNC")
         self.check_serves()
+
+    def test_a_steady_writer_does_not_use_the_reserve_up(self):
+        """One thread does the writes of both cores, and the other has memory to spare."""
+        self.leave(64)
+        replies = []
+        for turn in range(100):
+            replies += [self.client.call("SET", f"{turn}:{i}", PIECE[:20000]) for i in range(150)]
+            self.client.call("BLPOP", "nothing", 0.1)   # a tick
+        self.assertEqual({reply.value[:4] for reply in replies}, {b"OK", b"OOM "})
+        self.assertEqual(self.client.call("DBSIZE"), resp.number(replies.count(resp.OK)))
 
 
 @unittest.skipIf(SANITIZED, "a sanitizer needs its address space")

@@ -335,7 +335,7 @@ bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes
     return count == 1;
 }
 
-/* A hold that wanted all keys of this node could wait for its own participant. A plain EXEC has
+/* A coordinator's hold that wanted all keys could wait for its own participant. A plain EXEC has
  * taken what it needs at its start. */
 enum gf_txn_verdict gf_call_on_conn_here(struct gf_batch *batch, const struct gf_call *call,
                                          struct gf_conn *conn)

@@ -50,13 +50,18 @@ static int64_t ceiling_of(const struct gf_worker *worker)
         return INT64_MIN;
     if (!gf_reserve_is_capped())
         return INT64_MAX;
-    return GF_HEADROOM_STEP + gf_core_data_size(worker->core);
+    return GF_HEADROOM_STEP / worker->core->count + gf_core_data_size(worker->core);
 }
 
+/* The allocator's spare memory is each thread's own, and any thread may do this core's writes
+ * (core/visit.h). So every thread must have some. */
 bool gf_headroom_renew(struct gf_worker *worker)
 {
-    worker->headroom.is_exhausted = gf_reserve_is_capped() && gf_reserve_kept_size() < BASE_SIZE &&
-                                    !gf_reserve_keep(BASE_SIZE) && !allocator_has_spare();
+    bool is_drawn =
+        gf_reserve_is_capped() && gf_reserve_kept_size() < BASE_SIZE && !gf_reserve_keep(BASE_SIZE);
+    bool is_any_needy = gf_reserve_share_need(is_drawn && !allocator_has_spare());
+
+    worker->headroom.is_exhausted = is_drawn && is_any_needy;
     if (worker->settings.maxmemory == 0 || ceiling_of(worker) < worker->memory_ceiling)
         worker->memory_ceiling = ceiling_of(worker);
     return !worker->headroom.is_exhausted;

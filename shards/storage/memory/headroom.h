@@ -3,7 +3,8 @@
  *
  * A base is always set aside for the server's own small allocations. A large request runs only if
  * there is also memory for its copies, and for those of the buffers that are under way. When the
- * base has been drawn on and the allocator has little left, all writes that grow are refused.
+ * base has been drawn on and the allocator has little left for some thread, all writes that grow
+ * are refused.
  */
 #pragma once
 
@@ -15,7 +16,7 @@
 
 struct gf_worker;
 
-/* Under a cap, a core's data grows by so many bytes between two looks: a tick would be too late. */
+/* Under a cap, a node's data grows by so many bytes between two looks: a tick would be too late. */
 #define GF_HEADROOM_STEP (INT64_C(1) << 20)
 
 struct gf_headroom {
