@@ -222,14 +222,18 @@ class Requests(Case):
         """Each of `count` clients sends the pipeline commands(its number) three times."""
         def write(number):
             with self.server.client(90) as client:
-                replies.extend(reply for _ in range(3) for reply in client.pipeline(commands(number)))
+                for _ in range(3):
+                    client.send_raw(texts[number])
+                    replies.extend([client.read() for _ in range(depth)])
 
-        replies = []
+        # A writer that waits while another one encodes is a slow client, and loses its turn.
+        texts = [b"".join(map(resp.encode, commands(number))) for number in range(count)]
+        replies, depth = [], len(commands(0))
         writers = [threading.Thread(target=write, args=(number,)) for number in range(count)]
         for step in threading.Thread.start, threading.Thread.join:
             list(map(step, writers))
         self.assertEqual([it for it in replies if it.is_error()][:1], [])
-        self.assertEqual(len(replies), 3 * count * len(commands(0)))
+        self.assertEqual(len(replies), 3 * count * depth)
         return replies
 
     def test_long_requests_arrive_in_turn(self):
@@ -243,6 +247,21 @@ class Requests(Case):
         value = os.urandom(3 * MB)
         self.write_together(50, lambda key: [("SET", key, value)])
         self.check_peak(more=2 * LIMIT)   # each of them could take 2 MB of the receive buffers
+
+    def test_a_client_keeps_its_turn_while_the_server_is_slow_to_read(self):
+        def stutter():
+            for _ in range(80):
+                time.sleep(0.001)
+                os.kill(self.server.pid, signal.SIGSTOP)
+                time.sleep(0.06)
+                os.kill(self.server.pid, signal.SIGCONT)
+
+        self.start(*CACHE, "--maxmemory", 2 * LIMIT, "--cores", 1)
+        value, stutterer = os.urandom(3 * MB), threading.Thread(target=stutter)
+        stutterer.start()
+        self.addCleanup(stutterer.join)
+        self.write_together(50, lambda key: [("SET", key, value)])
+        self.check_peak(more=2 * LIMIT)
 
     def test_long_writes_that_run_together_are_not_refused(self):
         """Their values fill the cache before the first of them is a key."""

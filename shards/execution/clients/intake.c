@@ -14,6 +14,7 @@
 #define RUNNING_LOOKS 10u
 #define TURN_LOOKS 20u             /* after which a further word goes to the end of the line */
 #define LOOK_SIZE_MIN (256u << 10) /* that must arrive in that time */
+#define LATE_LOOKS_MAX 20u         /* unread input may be a trickle, or for others on a relay */
 
 struct gf_intake {
     struct gf_conn *conn;
@@ -23,18 +24,32 @@ struct gf_intake {
     uint64_t looked_size; /* gf_session.bytes_in at the last look */
     uint32_t looks_left;  /* once its request is under way; 0 before */
     uint32_t turn_looks;  /* at which its words were arriving */
+    uint32_t late_looks;  /* at which too little had been read, but more had arrived */
     bool is_queued;       /* its words have arrived, and wait for EXEC */
 };
 
+static bool has_unread_input(const struct gf_conn *conn)
+{
+    struct gf_driver *driver = conn->worker->core->driver;
+    struct gf_input input;
+
+    if (!conn->receiving || conn->handle < 0)
+        return false;
+    input = driver->ops->input(driver, conn->handle);
+    return driver->ops->input_waits(driver, &input);
+}
+
 /* Its client is too slow, or its transaction goes on beyond its turn. */
-static bool keeps_others_waiting(const struct gf_intake *intake)
+static bool keeps_others_waiting(struct gf_intake *intake)
 {
     const struct gf_conn *conn = intake->conn;
 
     if (intake->is_queued && intake->turn_looks >= TURN_LOOKS)
         return true;
-    return conn->session.bytes_in - intake->looked_size < LOOK_SIZE_MIN &&
-           !(conn->held && (conn->worker->attention & GF_ATTENTION_MEMORY));
+    if (conn->session.bytes_in - intake->looked_size >= LOOK_SIZE_MIN ||
+        (conn->held && (conn->worker->attention & GF_ATTENTION_MEMORY)))
+        return false;
+    return !has_unread_input(conn) || ++intake->late_looks > LATE_LOOKS_MAX;
 }
 
 static void look_fired(struct gf_timer *timer)

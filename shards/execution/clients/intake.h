@@ -3,7 +3,8 @@
  *
  * A connection reserves the rest of such a word (memory/passing.h), and is not read meanwhile. It
  * gives that back when the request is answered or has run for half a second, or when its client
- * sends too slowly to make others wait.
+ * sends too slowly to make others wait. If its socket has unread input, the core is slow and not
+ * the client, so the reservation lasts up to a second longer.
  *
  * For a second, further words of the same request or transaction are added to the reservation, and
  * go first: the earlier ones stay in memory until the last has come.
