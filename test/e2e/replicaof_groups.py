@@ -63,6 +63,21 @@ class Following(Case):
     def wait_offset(self, name, offset):
         self.assertTrue(eventually(lambda: int(info(self.talker)[name]) == offset, WAIT_S), name)
 
+    def begin_without_limit(self, nodes, *lines):
+        """A leader refuses writes until its followers have told it that they have room again (raft/need.h)."""
+        def attempt():
+            try:
+                self.begin(*nodes)
+                self.source.apply(*lines)
+                return True
+            except resp.Closed:
+                self.assertGreater(len(nodes), 1)
+                wait_for(nodes[0], state="stopped", error="OOM")
+                return False
+
+        call(nodes[0], "CONFIG", "SET", "maxmemory", 0)
+        self.assertTrue(eventually(attempt, WAIT_S))
+
     def check_shared_commits(self, *nodes):
         numbers = [b"%d" % i for i in range(ROUNDS)]
         self.begin(*nodes)
@@ -84,9 +99,7 @@ class Following(Case):
         texts = ["RPUSH # x;RPOP #"] * 3   # on several cores and nodes
         texts += ["RPUSH # x;MULTI;RPOP #;EXEC", "RPUSH # x;RENAME # other", "MULTI;RPUSH # x;EXEC;RPOP #"]
         for key, text in zip("abcdef", texts):
-            call(nodes[0], "CONFIG", "SET", "maxmemory", 0)
-            self.begin(*nodes)
-            self.source.apply(f"RPUSH {key} 1 2")
+            self.begin_without_limit(nodes, f"RPUSH {key} 1 2")
             call(nodes[0], "CONFIG", "SET", "maxmemory", 1)
             self.source.send(encode(text.replace("#", key)))
             wait_for(self.talker, state="stopped", error="OOM")
@@ -95,9 +108,7 @@ class Following(Case):
     def check_nothing_runs_behind_a_refused_write(self, *nodes):
         keys = [f"later{number}" for number in range(12)]   # on all cores and nodes
         for refused, later in zip("abcd", ("PEXPIREAT # 1", "DEL #") * 2):
-            call(nodes[0], "CONFIG", "SET", "maxmemory", 0)
-            self.begin(*nodes)
-            self.source.apply(*(f"SET {key} old" for key in keys))
+            self.begin_without_limit(nodes, *(f"SET {key} old" for key in keys))
             call(nodes[0], "CONFIG", "SET", "maxmemory", 1)
             self.source.send(encode(";".join([f"SET {refused} x", *(later.replace("#", key) for key in keys)])))
             wait_for(self.talker, state="stopped", error="OOM")
