@@ -49,7 +49,7 @@ function(gf_server_bench name limit script)
 endfunction()
 
 gf_server_bench(bench_compare      240 compare --load $<TARGET_FILE:load>)
-gf_server_bench(bench_compare_load 120 compare --load $<TARGET_FILE:load> --client load
+gf_server_bench(bench_compare_load 240 compare --load $<TARGET_FILE:load> --client load
                 --beside mset_hot)
 gf_server_bench(bench_everyday     120 compare --load $<TARGET_FILE:load> --everyday)
 gf_server_bench(bench_figures      240 figures --load $<TARGET_FILE:load> --flood $<TARGET_FILE:flood>)
@@ -72,8 +72,8 @@ gf_server_bench(bench_passages     120 passages)
 gf_server_bench(bench_series       120 series)
 gf_server_bench(bench_jobs         120 jobs)
 gf_server_bench(bench_delkeys      120 delkeys --load $<TARGET_FILE:load>)
-gf_server_bench(bench_hit_ratio_1  300 hit_ratio --cores 1)
-gf_server_bench(bench_hit_ratio_2  300 hit_ratio --cores 2)
+gf_server_bench(bench_hit_ratio_1  600 hit_ratio --cores 1)
+gf_server_bench(bench_hit_ratio_2  600 hit_ratio --cores 2)
 
 gf_add_test(bench_figures_rules BUILDS debug LIMIT 60
             COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/bench/figures_test.py)

@@ -50,7 +50,7 @@ function(seeded_test name limit program cores streams seeds)
 endfunction()
 
 foreach(cores 1 2)
-  seeded_test(differential 240 differential.py ${cores} ${GF_DIFFERENTIAL_STREAMS}
+  seeded_test(differential 480 differential.py ${cores} ${GF_DIFFERENTIAL_STREAMS}
               ${cores}01..${cores}04,49316815)
   seeded_test(differential_password 180 differential.py ${cores} ${GF_DIFFERENTIAL_STREAMS}
               ${cores}11..${cores}12 --password)

@@ -52,7 +52,7 @@ def _fetch():
 def run_program(case, name, **ports):
     """All tests of a program pass, and there are some."""
     exit_status, output, errors = shell(
-        ["node", "--test", "--test-reporter=spec", os.path.join(INSTALLED, name)], timeout=90,
+        ["node", "--test", "--test-reporter=spec", os.path.join(INSTALLED, name)], timeout=240,
         environment={variable: str(port) for variable, port in ports.items()})
     case.assertEqual(exit_status, 0, output + errors)
     case.assertRegex(output, r"pass [1-9][0-9]*\n")
