@@ -43,6 +43,8 @@ def transactions(nodes):
 
 
 class Following(Case):
+    followers_tell_needs = False   # only in a spread cluster with copies
+
     def begin(self, *nodes):
         self.source = self.mock()
         self.source.begin(nodes[0])
@@ -64,19 +66,20 @@ class Following(Case):
         self.assertTrue(eventually(lambda: int(info(self.talker)[name]) == offset, WAIT_S), name)
 
     def begin_without_limit(self, nodes, *lines):
-        """A leader refuses writes until its followers have told it that they have room again (raft/need.h)."""
+        """A follower's lack of memory can hold at its leader for an election timeout (raft/need.h)."""
         def attempt():
             try:
                 self.begin(*nodes)
                 self.source.apply(*lines)
                 return True
             except resp.Closed:
-                self.assertGreater(len(nodes), 1)
+                if not self.followers_tell_needs:
+                    raise
                 wait_for(nodes[0], state="stopped", error="OOM")
                 return False
 
         call(nodes[0], "CONFIG", "SET", "maxmemory", 0)
-        self.assertTrue(eventually(attempt, WAIT_S))
+        self.assertTrue(eventually(attempt, 2 * ELECTION_MS / 1000))
 
     def check_shared_commits(self, *nodes):
         numbers = [b"%d" % i for i in range(ROUNDS)]
@@ -233,6 +236,7 @@ class Clusters(Following):
             self.check_nothing_runs_behind_a_refused_write(*cluster)
 
     def test_spread_with_copies(self):
+        self.followers_tell_needs = True
         with Spread(*PATIENT, election_ms=ELECTION_MS, cores=(2, 1, 1), partitions=16, copies_count=3) as cluster:
             cluster.wait_settled()
             self.check_shared_commits(*cluster)
