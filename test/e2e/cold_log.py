@@ -24,6 +24,7 @@ from support.resp import Closed
 from support.server import SANITIZED, free_port
 
 LIMIT = int(os.environ.get("GF_COLD_MB", 32)) << 20
+PEAK_MAX = LIMIT + LIMIT // 13   # what buffers may add beside cold values (docs/memory.md)
 KEYS = range(int(os.environ.get("GF_COLD_KEYS", 6000)))
 CHANGED = KEYS[:400]
 # The values compress so well that one entry of a rewrite holds a whole partition.
@@ -67,7 +68,7 @@ class Case(unittest.TestCase):
             self.assertGreater(figure(node, "cold_keys"), len(KEYS) / 4)
             self.assertEqual(figure(node, "cold_blocking_reads"), 0)
             if not SANITIZED:
-                self.assertLess(node.peak_rss_bytes(), 1.05 * LIMIT)
+                self.assertLess(node.peak_rss_bytes(), PEAK_MAX)
 
 
 class Single(Case):
