@@ -26,11 +26,12 @@ void gf_site_deadline_follow(struct gf_site_hint *hint, const struct gf_site_wri
 }
 
 /* The sender has known the deadline of a value that is gone, and has forgotten both. If it has
- * another stamp, its message is rather late, unless it was written after that deadline. */
+ * another stamp, its message is rather late, unless it was written after that deadline.
+ * In version 1 a new key stamps its deadline, so such a message is always a late one. */
 static bool key_is_made_anew(const struct gf_site_head *head, const struct gf_site_message *message)
 {
-    return !head->sends_deadline && head->deadline_ms != 0 && message->deadline_ms == 0 &&
-           message->live_top > head->deadline_stamp &&
+    return message->version > 1 && !head->sends_deadline && head->deadline_ms != 0 &&
+           message->deadline_ms == 0 && message->live_top > head->deadline_stamp &&
            (message->deadline_stamp <= GF_STAMP_OLD ||
             message->live_top >> GF_STAMP_TIME_SHIFT >= head->deadline_ms);
 }
@@ -76,7 +77,7 @@ void gf_site_deadline_merge(struct gf_site_hint *hint, const struct gf_site_mess
         head->sends_deadline = false;
     } else if (!had_value && key_is_made_anew(head, message)) {
         head->deadline_ms = 0;
-        head->sends_deadline = message->version > 1;
+        head->sends_deadline = true;
     }
 }
 

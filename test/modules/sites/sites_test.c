@@ -285,6 +285,20 @@ Test(sites, a_late_expiry_does_not_end_a_new_key)
     both_answer("TTL k", ":-1\r\n");
 }
 
+Test(sites, a_late_message_of_version_1_leaves_the_deadline)
+{
+    a.key.version = b.key.version = 1;
+    given("SET k old");
+    run(&b, "EXPIRE k 100");
+    run(&b, "DEL k");
+    run(&a, "SET k later KEEPTTL");
+    cr_assert(gf_site_read(site_key(&a, KEY), &message, &receipt));
+    site_send(&b, &a);
+    cr_assert_null(gf_site_merge(site_key(&b, KEY), gf_site_bytes(&message)).refusal);
+    (void)gf_site_confirm(site_key(&a, KEY), gf_site_bytes(&receipt));
+    both_answer("TTL k", ":100\r\n");
+}
+
 Test(sites, a_renewal_is_not_confirmed_before_it_is_stored)
 {
     given("SET k old EX 100");
