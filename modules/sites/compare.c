@@ -137,6 +137,7 @@ static void difference_mend(struct gf_site_hint *hint, enum gf_site_role role, b
     if (has_value && head->deadline_stamp < epoch && epoch_floor(hint, role) != GF_STAMP_NEVER) {
         head->deadline_stamp = gf_stamp_after(epoch, hint->key->site);
         head->sends_deadline = GF_SITE_DEADLINE_REPEATED;
+        gf_site_hint_echo_deadline(hint);
     }
     if (floor == hint->dropped_marks && epoch_floor(hint, role) == GF_STAMP_NEVER)
         gf_site_dropped_cover_marks(hint);

@@ -19,15 +19,17 @@ void gf_site_deadline_follow(struct gf_site_hint *hint, const struct gf_site_wri
     bool is_new = write->kind == GF_SITE_NONE;
 
     if (write->sets_deadline || hint->head.deadline_ms != write->deadline_ms ||
-        (is_new && hint->key->version == 1))
+        (is_new && hint->key->version == 1)) {
         gf_site_hint_stamp_deadline(hint, stamp);
-    else if (is_new && hint->known_deadline_ms != 0)
+    } else if (is_new && hint->known_deadline_ms != 0) {
         gf_site_hint_stamp_deadline(hint, removal_stamp(hint, stamp));
+        gf_site_hint_echo_deadline(hint);
+    }
 }
 
 /* The sender has known the deadline of a value that is gone, and has forgotten both. If it has
  * another stamp, its message is rather late, unless it was written after that deadline.
- * In version 1 a new key stamps its deadline, so such a message is always a late one. */
+ * In version 1 a new key stamps its deadline, so that stamp decides. */
 static bool key_is_made_anew(const struct gf_site_head *head, const struct gf_site_message *message)
 {
     return message->version > 1 && !head->sends_deadline && head->deadline_ms != 0 &&
@@ -67,17 +69,20 @@ void gf_site_deadline_merge(struct gf_site_hint *hint, const struct gf_site_mess
         head->cause.expired_stamp = GF_STAMP_NEVER;
     if (had_value && deadline_is_outlived(hint, message)) {
         gf_site_hint_stamp_deadline(hint, gf_stamp_after(message->deadline_stamp, hint->key->site));
-        head->top = gf_stamp_max(head->top, head->deadline_stamp);
+        gf_site_hint_echo_deadline(hint);
+    } else if (message->deadline_stamp == head->deadline_stamp &&
+               message->deadline_ms == head->deadline_ms) {
+        /* This message may be older than the one that has shown that the sender lacks it. */
+        if (head->sends_deadline != GF_SITE_DEADLINE_REPEATED)
+            head->sends_deadline = false;
     } else if (deadline_wins(hint, message)) {
         head->deadline_ms = message->deadline_ms;
         head->deadline_stamp = message->deadline_stamp;
         head->sends_deadline = false;
-    } else if (message->deadline_stamp == head->deadline_stamp &&
-               message->deadline_ms == head->deadline_ms) {
-        head->sends_deadline = false;
     } else if (!had_value && key_is_made_anew(head, message)) {
         head->deadline_ms = 0;
         head->sends_deadline = true;
+        gf_site_hint_echo_deadline(hint);
     }
 }
 
@@ -90,7 +95,7 @@ void gf_site_deadline_apply(struct gf_site_hint *hint, const struct gf_site_mess
 
     /* The sender may have forgotten it, with its own copy of the value. */
     if (object && deadline_ms != message->deadline_ms && message->version > 1)
-        hint->head.sends_deadline = hint->head.sends_deadline ?: GF_SITE_DEADLINE_REPEATED;
+        gf_site_hint_echo_deadline(hint);
     if (!object || gf_object_expire_ms(object) == deadline_ms)
         return;
     if (deadline_ms == 0) {

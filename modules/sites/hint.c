@@ -20,7 +20,7 @@
 
 _Static_assert(GF_SITE_AHEAD_MS < FORGOTTEN_AGE_MS, "clocks differ by less than that age");
 _Static_assert(2 * GF_SITE_TICKET_MS <= GF_SITE_KEEP_MS, "a stamp outlasts receipt and message");
-_Static_assert(HEAD_NUMBERS == 27, "another head needs another HEAD_VERSION");
+_Static_assert(HEAD_NUMBERS == 28, "another head needs another HEAD_VERSION");
 
 /* ---- reading ---- */
 
@@ -486,6 +486,12 @@ void gf_site_hint_stamp_deadline(struct gf_site_hint *hint, uint64_t stamp)
 {
     hint->head.deadline_stamp = stamp;
     hint->head.sends_deadline = true;
+}
+
+void gf_site_hint_echo_deadline(struct gf_site_hint *hint)
+{
+    hint->head.sends_deadline = hint->head.sends_deadline ?: GF_SITE_DEADLINE_REPEATED;
+    hint->head.deadline_echo = gf_site_hint_stamp(hint, 0);
 }
 
 void gf_site_hint_expire(struct gf_site_hint *hint)

@@ -72,6 +72,7 @@ struct gf_site_head {
      * write to revive. The number rises with each drop and epoch. */
     uint64_t attempt;
     uint64_t draft_attempt; /* the sender's `attempt` for the parts in the draft */
+    uint64_t deadline_echo; /* as gf_site_cell.echo */
 };
 
 /* A client of this site has replaced the value, and the other site has not confirmed that. */
@@ -159,8 +160,13 @@ void gf_site_hint_restart(struct gf_site_hint *hint, enum gf_site_phase phase);
  * floor of this site is then sent with the whole value. A draft goes. */
 void gf_site_hint_set_floor(struct gf_site_hint *hint, uint64_t floor);
 
-/* gf_site_hint_stamp_deadline - this site has written head.deadline_ms. */
+/* gf_site_hint_stamp_deadline - this site has written head.deadline_ms. A stamp that is not
+ * above all of the key's needs an echo, too. */
 void gf_site_hint_stamp_deadline(struct gf_site_hint *hint, uint64_t stamp);
+
+/* gf_site_hint_echo_deadline - it is to be sent without a new stamp, and no earlier receipt may
+ * confirm it. */
+void gf_site_hint_echo_deadline(struct gf_site_hint *hint);
 
 /* gf_site_hint_expire - the value has reached head.deadline_ms, and is gone. */
 void gf_site_hint_expire(struct gf_site_hint *hint);

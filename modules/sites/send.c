@@ -365,8 +365,10 @@ static void head_confirm(struct gf_site_head *head, const struct receipt *sent)
 {
     bool is_next = receipt_is_current(sent, head) && sent->from == head->cursor;
 
-    if (head->deadline_stamp <= sent->top)
+    if (gf_stamp_max(head->deadline_stamp, head->deadline_echo) <= sent->top) {
         head->sends_deadline = false;
+        head->deadline_echo = 0;
+    }
     if (sent->ends_round && (is_next || sent->from == 0) && sent->step >= head->renewed_step) {
         head->since_ms = gf_stamp_max(head->since_ms, sent->round_ms);
         head->since_sequence = sent->round_sequence;

@@ -44,6 +44,7 @@ class Cell:
 class Head:
     top: int
     end_stamp: int
+    end_echo: int = NEVER  # no receipt below it confirms the deadline
     floor: int = NEVER
     deleted: int = NEVER  # an unconfirmed DEL
     expiry: tuple = ()  # of an unconfirmed floor: the deadline, and its stamp if unconfirmed
@@ -136,6 +137,7 @@ class Site:
             self.set_end(FOREVER, stamp)
         elif has_known and self.without != "create":
             self.set_end(FOREVER, self.after(known) if known else stamp)
+            head.end_echo = stamp
         head.end_stamp = max(head.end_stamp, OLD)
 
     def write(self, verb, name=STRING, value=None):
@@ -239,7 +241,8 @@ class Site:
         for name, theirs in [*cells.items(), *survivors.items()]:
             self.merge_cell(name, theirs.above(head.draft_floor))
         head.end_stamp = max(head.end_stamp, OLD if self.data else NEVER)
-        head.sends_end |= bool(self.data) and self.end != end
+        if self.data and self.end != end:
+            head.sends_end, head.end_echo = True, self.after(head.top)
         self.expire()
         return not is_early or self.without == "early"
 
@@ -250,7 +253,7 @@ class Site:
             if max(cell.newest(), self.echoes.get(name, NEVER)) <= sent.top or self.without == "resend":
                 self.unsent.discard(name)
             self.store(name, cell)
-        head.sends_end &= head.end_stamp > sent.top
+        head.sends_end &= max(head.end_stamp, head.end_echo) > sent.top
         if sent.step == head.step:
             head.sends_floor, head.expiry, head.deleted = False, (), NEVER
             head.cursor, head.ends_parts, head.step = cursor, is_part and cursor is None, head.step + 1

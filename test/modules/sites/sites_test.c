@@ -285,6 +285,20 @@ Test(sites, a_late_expiry_does_not_end_a_new_key)
     both_answer("TTL k", ":-1\r\n");
 }
 
+/* The removal's stamp is just above the deadline's, and so below those of the late message. */
+Test(sites, a_late_confirmation_does_not_cover_the_removal_of_a_deadline)
+{
+    run(&a, "SET k old EX 100");
+    run(&a, "DEL k");
+    run(&b, "APPEND k b");
+    cr_assert_null(deliver().refusal);
+    run(&a, "APPEND k a");
+    run(&b, "SET k later KEEPTTL");
+    site_send(&b, &a);
+    (void)gf_site_confirm(site_key(&a, KEY), gf_site_bytes(&receipt));
+    both_answer("TTL k", ":-1\r\n");
+}
+
 Test(sites, a_late_message_of_version_1_leaves_the_deadline)
 {
     a.key.version = b.key.version = 1;
@@ -297,6 +311,53 @@ Test(sites, a_late_message_of_version_1_leaves_the_deadline)
     cr_assert_null(gf_site_merge(site_key(&b, KEY), gf_site_bytes(&message)).refusal);
     (void)gf_site_confirm(site_key(&a, KEY), gf_site_bytes(&receipt));
     both_answer("TTL k", ":100\r\n");
+}
+
+Test(sites, a_late_confirmation_does_not_cover_a_repeated_deadline)
+{
+    struct gf_buf late = {0};
+
+    given("SET k old");
+    run(&a, "EXPIRE k 100");
+    run(&a, "DEL k");
+    run(&b, "SET k later KEEPTTL");
+    cr_assert(gf_site_read(site_key(&b, KEY), &late, &receipt));
+    site_send(&a, &b);
+    cr_assert_null(gf_site_merge(site_key(&a, KEY), gf_site_bytes(&late)).refusal);
+    site_send(&a, &b); /* a has taken it for a new key, so b repeats the deadline */
+    receipt.size = 0;
+    cr_assert(gf_site_read(site_key(&b, KEY), &message, &receipt));
+    cr_assert_null(gf_site_merge(site_key(&a, KEY), gf_site_bytes(&message)).refusal);
+
+    run(&a, "DEL k");
+    cr_assert_null(gf_site_merge(site_key(&a, KEY), gf_site_bytes(&late)).refusal);
+    run(&a, "SET k new KEEPTTL");
+    site_send(&a, &b);
+    (void)gf_site_confirm(site_key(&b, KEY), gf_site_bytes(&receipt));
+    both_answer("GET k", "$3\r\nnew\r\n");
+    gf_buf_deinit(&late);
+}
+
+Test(sites, a_late_message_does_not_confirm_a_repeated_deadline)
+{
+    struct gf_buf late = {0};
+
+    given("SET k old");
+    run(&a, "EXPIRE k 100");
+    run(&a, "DEL k");
+    run(&b, "SET k later KEEPTTL");
+    cr_assert(gf_site_read(site_key(&b, KEY), &late, &receipt));
+    cr_assert_null(deliver().refusal);
+    (void)gf_site_confirm(site_key(&a, KEY), gf_site_bytes(&receipt));
+    site_send(&b, &a);
+
+    run(&a, "DEL k");
+    cr_assert_null(gf_site_merge(site_key(&a, KEY), gf_site_bytes(&late)).refusal);
+    run(&a, "SET k new KEEPTTL");
+    site_send(&a, &b);
+    cr_assert_null(gf_site_merge(site_key(&b, KEY), gf_site_bytes(&message)).refusal);
+    both_answer("GET k", "$3\r\nnew\r\n");
+    gf_buf_deinit(&late);
 }
 
 Test(sites, a_renewal_is_not_confirmed_before_it_is_stored)

@@ -236,6 +236,27 @@ static void write_later(struct sites_run *run, uint8_t site)
     (void)play(run, site, PICK(run, removals));
 }
 
+/* Keys are deleted and made anew by writes that set no deadline. One that is set is seldom sent
+ * before its key is gone. */
+static void write_anew(struct sites_run *run, uint8_t site)
+{
+    for (int name = 'a'; name <= 'h'; name++) {
+        bool deletes = (site == 0 || run->mix & 2) && sites_below(run, 3) == 0;
+        char line[40];
+
+        (void)snprintf(line, sizeof(line), run->mix & 12 ? "SET %c ! KEEPTTL" : "HSET %c ? !",
+                       name);
+        if (sites_below(run, 3) != 0)
+            (void)play(run, site, line);
+        if (!deletes)
+            continue;
+        (void)snprintf(line, sizeof(line), "EXPIRE %c %s", name, run->mix & 48 ? "100000#" : "#");
+        (void)play(run, site, line);
+        (void)snprintf(line, sizeof(line), "DEL %c", name);
+        (void)play(run, site, line);
+    }
+}
+
 static void write_mixed(struct sites_run *run, uint8_t site)
 {
     static const char *const groups[][5] = {
@@ -385,6 +406,7 @@ const struct sites_episode sites_episodes[] = {
      .holds = session_is_stored,
      .is_exact = true,
      .has_one_clock = true},
+    {.name = "anew", .write = write_anew, .is_updated = true},
     {.name = "mixed", .write = write_mixed, .is_updated = true},
     {.name = "large", .write = write_large, .has_first_copy = true, .is_updated = true},
     {.name = "lists", .write = write_lists, .is_updated = true},
