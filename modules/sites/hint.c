@@ -211,7 +211,9 @@ void gf_site_hint_find(struct gf_site_hint *hint, struct gf_bytes id, bool is_pr
     cell->has_record = cell->is_unconfirmed || field_find(hint->key, GF_SITE_STAMPS, id, &entry);
     if (cell->has_record)
         record_parse(hint, &entry, is_present, cell);
-    if ((!cell->has_record || cell->is_void) && gf_site_dropped_has_cell(hint, id)) {
+    /* No write removes a bit. If the filter names an absent one, it errs. */
+    if ((!cell->has_record || cell->is_void) && gf_site_dropped_has_cell(hint, id) &&
+        (is_present || gf_site_id_kind(id) != GF_SITE_BIT)) {
         cell->stamp = hint->dropped_cells;
         cell->is_dropped = cell->is_unconfirmed = cell->has_record = true;
         cell->is_void = false;

@@ -270,6 +270,19 @@ Test(sites_overlay, a_deadline_that_is_sent_again_and_dropped_is_no_new_write)
     both_answer("TTL k", ":-1\r\n");
 }
 
+Test(sites_overlay, a_filter_that_errs_does_not_remove_a_bit)
+{
+    given("SETBIT k 0 1");
+    run(&b, "SETBIT k 100 0");
+    run(&a, "SETBIT k 1 1");
+    site_drop(&a, KEY);
+    cr_assert(gf_site_read(site_key(&b, KEY), &message, &receipt));
+    site_drop(&b, KEY);
+    gf_buf_add(&a.dropped, gf_site_bytes(&b.dropped)); /* now it also names bit 100 */
+    cr_assert_null(gf_site_merge(site_key(&a, KEY), gf_site_bytes(&message)).refusal);
+    EXEC_EXPECT(&a.exec, "STRLEN k", ":13\r\n");
+}
+
 /* 0.3.0 stores its version, 1, and the numbers that it knows. */
 static void head_store_as_first_version(struct gf_site_key *key)
 {
