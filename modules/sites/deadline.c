@@ -1,6 +1,8 @@
 /* See deadline.h. */
 #include "modules/sites/deadline.h"
 
+#include "modules/sites/dropped.h"
+
 /* Just above the deadline of the old value, so that every other one wins. A forgotten stamp is
  * below the floor that has ended the value. */
 static uint64_t removal_stamp(const struct gf_site_hint *hint, uint64_t stamp)
@@ -21,7 +23,8 @@ void gf_site_deadline_follow(struct gf_site_hint *hint, const struct gf_site_wri
     if (write->sets_deadline || hint->head.deadline_ms != write->deadline_ms ||
         (is_new && hint->key->version == 1)) {
         gf_site_hint_stamp_deadline(hint, stamp);
-    } else if (is_new && hint->known_deadline_ms != 0) {
+    } else if (is_new && (hint->known_deadline_ms != 0 || gf_site_dropped_has_key(hint))) {
+        /* A drop may have taken what this site knew of the deadline. */
         gf_site_hint_stamp_deadline(hint, removal_stamp(hint, stamp));
         gf_site_hint_echo_deadline(hint);
     }
@@ -72,7 +75,7 @@ void gf_site_deadline_merge(struct gf_site_hint *hint, const struct gf_site_mess
         gf_site_hint_echo_deadline(hint);
     } else if (message->deadline_stamp == head->deadline_stamp &&
                message->deadline_ms == head->deadline_ms) {
-        /* This message may be older than the one that has shown that the sender lacks it. */
+        /* A later message may have shown that the sender has lost it. */
         if (head->sends_deadline != GF_SITE_DEADLINE_REPEATED)
             head->sends_deadline = false;
     } else if (deadline_wins(hint, message)) {

@@ -20,7 +20,7 @@
 
 _Static_assert(GF_SITE_AHEAD_MS < FORGOTTEN_AGE_MS, "clocks differ by less than that age");
 _Static_assert(2 * GF_SITE_TICKET_MS <= GF_SITE_KEEP_MS, "a stamp outlasts receipt and message");
-_Static_assert(HEAD_NUMBERS == 28, "another head needs another HEAD_VERSION");
+_Static_assert(HEAD_NUMBERS == 28, "a change to a released head needs another HEAD_VERSION");
 
 /* ---- reading ---- */
 
@@ -81,7 +81,8 @@ static void head_enter_epoch(struct gf_site_hint *hint)
         head->floor = GF_STAMP_NEVER;
         head->cause = (struct gf_site_cause){0};
     }
-    if (head->deadline_stamp < epoch) {
+    /* A deadline without a stamp is as old as its head. */
+    if ((head->deadline_stamp > GF_STAMP_OLD ? head->deadline_stamp : head->top) < epoch) {
         head->deadline_ms = head->deadline_stamp = 0;
         head->sends_deadline = false;
     }

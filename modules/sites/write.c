@@ -294,6 +294,8 @@ void gf_site_after_write(struct gf_site_key *key, const struct gf_site_write *wr
     stamp = gf_site_hint_stamp(&hint, key->now_ms);
     if (write->kind != GF_SITE_NONE)
         hint.head.kind = write->kind;
+    if (write->kind != GF_SITE_NONE && kind == GF_SITE_NONE)
+        hint.head.deadline_ms = write->deadline_ms; /* for the next value to remove */
     if (begins_anew || !cells_stamp(&hint, write, kind, stamp)) {
         uint64_t tail_start = gf_site_tail_start(&hint.head, write);
 

@@ -283,6 +283,28 @@ Test(sites_overlay, a_filter_that_errs_does_not_remove_a_bit)
     EXEC_EXPECT(&a.exec, "STRLEN k", ":13\r\n");
 }
 
+/* The hints are dropped after the removal, after the new value, or both times. */
+Test(sites_overlay, a_key_that_is_made_anew_loses_its_deadline_also_in_a_drop)
+{
+    for (uint32_t turn = 2; turn < 16; turn++) {
+        given("HSET k f old");
+        given("EXPIRE k 1000");
+        run(&b, turn & 1 ? "HDEL k f" : "DEL k");
+        if (turn & 2)
+            site_drop(&b, KEY);
+        if (turn & 8)
+            cr_assert_null(gf_site_adopt(site_key(&b, KEY), GF_SITE_MERGES));
+        run(&b, "HSET k f new");
+        if (turn & 4)
+            site_drop(&b, KEY);
+        site_compare(&b, &a, KEY, GF_SITE_MERGES);
+        site_settle(&a, &b);
+        cr_expect_str_eq(site_run(&a, "TTL k"), ":-1\r\n", "turn %u", turn);
+        both_answer("HGET k f", "$3\r\nnew\r\n");
+        site_forget(&b);
+    }
+}
+
 /* 0.3.0 stores its version, 1, and the numbers that it knows. */
 static void head_store_as_first_version(struct gf_site_key *key)
 {

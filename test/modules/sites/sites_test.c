@@ -360,6 +360,22 @@ Test(sites, a_late_message_does_not_confirm_a_repeated_deadline)
     gf_buf_deinit(&late);
 }
 
+/* At either site, after DEL or HDEL, and then all that in an epoch. */
+Test(sites, a_key_that_is_made_anew_loses_a_deadline_whose_stamp_is_forgotten)
+{
+    for (uint32_t turn = 0; turn < 8; turn++) {
+        struct site_fixture *site = turn & 1 ? &b : &a;
+
+        if (turn == 4)
+            a.key.epoch_ms = b.key.epoch_ms = a.exec.now_ms - 1;
+        given("HSET k f old");
+        given("EXPIRE k 1000");
+        run(site, turn & 2 ? "HDEL k f" : "DEL k");
+        run(site, "HSET k f new");
+        both_answer("TTL k", ":-1\r\n");
+    }
+}
+
 Test(sites, a_renewal_is_not_confirmed_before_it_is_stored)
 {
     given("SET k old EX 100");

@@ -159,6 +159,8 @@ static void run_begin(void)
     site_fixture_reset(&run.alone, START_MS);
     site_fixture_reset(&run.sites[0], START_MS);
     site_fixture_reset(&run.sites[1], START_MS - SKEW_MS + skew_ms);
+    run.sites[0].key.yields = run.episode->first_may_yield && run.mix >> 31;
+    run.sites[1].key.yields = !run.sites[0].key.yields;
     for (uint32_t i = 0; i < PACKETS_MAX; i++)
         packets[i].is_used = false;
     sites_upsets_begin(&run);

@@ -42,9 +42,10 @@ struct sites_episode {
     bool (*ends_well)(struct sites_run *run);
     bool is_exact; /* both sites must end as `alone` does */
     bool has_one_clock;
-    bool has_first_copy; /* site 0 has data from before the link */
-    bool is_updated;     /* both may begin with version 1 */
-    uint32_t upsets;     /* enum sites_upset */
+    bool has_first_copy;  /* site 0 has data from before the link */
+    bool is_updated;      /* both may begin with version 1 */
+    bool first_may_yield; /* as the second does otherwise, where no stamp decides */
+    uint32_t upsets;      /* enum sites_upset */
 };
 
 /* The last one has no name. */
