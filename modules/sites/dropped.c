@@ -114,10 +114,11 @@ bool gf_site_dropped_has_key(const struct gf_site_hint *hint)
             (stamp_of(hint, ITEM_FLOOR) || stamp_of(hint, ITEM_DEADLINE)));
 }
 
+/* Dropped cells do not show that the key was made anew since: the filter may err about those. */
 bool gf_site_dropped_has_expiry(const struct gf_site_hint *hint)
 {
     return hint->key->dropped_stamp != GF_STAMP_NEVER && hint->head.floor == GF_STAMP_NEVER &&
-           hint->dropped_cells == GF_STAMP_NEVER && stamp_of(hint, ITEM_EXPIRY) != GF_STAMP_NEVER;
+           stamp_of(hint, ITEM_EXPIRY) != GF_STAMP_NEVER;
 }
 
 bool gf_site_dropped_has_other_kind(const struct gf_site_hint *hint, enum gf_site_kind kind)
