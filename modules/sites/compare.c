@@ -150,7 +150,9 @@ static void difference_mend(struct gf_site_hint *hint, enum gf_site_role role, b
     /* The floor of dropped cells or marks stands for writes, and that of an epoch does not. */
     if (head->step != step && (floor == GF_STAMP_NEVER || floor > hint->dropped_cells))
         attempt_begin(hint);
-    if (head->phase != GF_SITE_SEND_RECORDS || head->sends_deadline)
+    /* Closing removes a draft from before the epoch. */
+    if (head->phase != GF_SITE_SEND_RECORDS || head->sends_deadline ||
+        head->draft_floor != GF_STAMP_NEVER)
         (void)gf_site_hint_close(hint);
 }
 
