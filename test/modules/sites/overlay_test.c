@@ -4,57 +4,9 @@
 
 #include "modules/sites/hint.h"
 #include "modules/sites/value.h"
-#include "support/site_fixture.h"
-
-#define KEY GF_BYTES("k")
-
-static struct site_fixture a, b;
-static struct gf_buf message, receipt;
-
-static void setup(void)
-{
-    site_fixture_init(&a, 0);
-    site_fixture_init(&b, 1);
-}
-
-static void teardown(void)
-{
-    site_fixture_deinit(&a);
-    site_fixture_deinit(&b);
-    gf_buf_deinit(&message);
-    gf_buf_deinit(&receipt);
-}
+#include "support/site_pair.h"
 
 TestSuite(sites_overlay, .init = setup, .fini = teardown, .timeout = 120);
-
-static void pass(uint64_t time_ms)
-{
-    site_advance(&a, time_ms);
-    site_advance(&b, time_ms);
-}
-
-static void run(struct site_fixture *site, const char *line)
-{
-    const char *reply = site_run(site, "%s", line);
-
-    cr_assert(strchr("+:$*", reply[0]), "%s: %s", line, reply);
-    pass(1);
-}
-
-/* Both sites have this write, and have forgotten its stamps. */
-static void given(const char *line)
-{
-    run(&a, line);
-    site_settle(&a, &b);
-    pass(GF_SITE_KEEP_MS);
-}
-
-static void both_answer(const char *line, const char *answer)
-{
-    site_settle(&a, &b);
-    EXEC_EXPECT(&a.exec, line, answer);
-    cr_expect_eq(site_digest(&a, GF_SITE_DATA), site_digest(&b, GF_SITE_DATA), "%s", line);
-}
 
 Test(sites_overlay, no_field_is_torn_when_many_bits_wait)
 {
