@@ -112,13 +112,21 @@ static bool is_own_again(const struct gf_site_merge *merge, const struct meeting
            gf_stamp_is_of(it->cell.stamp, merge->key->site);
 }
 
+/* A site that has evicted a key confirms removals without storing them. With a slower clock, it may
+ * then write that cell under an older stamp. */
+static bool removal_is_unknown(const struct gf_site_merge *merge, const struct meeting *it)
+{
+    return it->is_survivor && gf_site_cell_is_live(&it->old) && !gf_site_cell_is_live(&it->cell) &&
+           gf_stamp_is_of(it->cell.stamp, merge->key->site);
+}
+
 /* The other site is to get this cell, though it may know all of its stamps. Sums of floats round
  * differently in another order; and see replace.c. */
 static bool needs_echo(const struct gf_site_merge *merge, const struct meeting *it)
 {
     const struct gf_site_hint *hint = &merge->hint;
 
-    return texts_differ(&it->cell, it->theirs) ||
+    return texts_differ(&it->cell, it->theirs) || removal_is_unknown(merge, it) ||
            (hint->head.phase != GF_SITE_SEND_RECORDS && gf_site_hint_version(hint) > 1 &&
             !is_own_again(merge, it));
 }
@@ -262,6 +270,7 @@ static void cell_merge(struct gf_site_merge *merge, struct gf_site_cell *theirs,
     enum gf_site_kind kind = gf_site_id_kind(theirs->id);
     uint64_t written = gf_site_cell_own(theirs, merge->key->site ^ 1);
     struct meeting it = {.theirs = theirs, .is_survivor = is_survivor};
+    struct gf_site_cell sent = *theirs;
 
     if (gf_site_cell_is_live(theirs) && !is_survivor)
         merge->last_write = gf_stamp_max(merge->last_write, written);
@@ -283,6 +292,8 @@ static void cell_merge(struct gf_site_merge *merge, struct gf_site_cell *theirs,
     } else if (cell_clashes(merge, &it.cell)) {
         clash_resolve(merge, is_survivor);
     } else {
+        if (has_text_for(&sent, &it.cell)) /* even if a floor has erased its base */
+            it.theirs = &sent;
         cell_update(merge, &it);
         if (gf_site_kind_is_mark(kind))
             head->marks = kind == GF_SITE_LAYER ? GF_SITE_ITEM : kind;

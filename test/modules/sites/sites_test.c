@@ -81,6 +81,16 @@ Test(sites, floats_add_up_and_a_sole_writer_keeps_its_digits)
     both_answer("ZSCORE z m", "$3\r\ninf\r\n");
 }
 
+Test(sites, a_sole_writer_keeps_its_digits_if_it_forgets_the_floor_first)
+{
+    run(&a, "SET k 0.12345678901234567");
+    site_settle(&a, &b);
+    site_advance(&b, GF_SITE_KEEP_MS - 1000);
+    site_advance(&a, GF_SITE_KEEP_MS);
+    run(&a, "INCRBYFLOAT k 0.1");
+    both_answer("GET k", "$19\r\n0.22345678901234567\r\n");
+}
+
 Test(sites, a_pop_removes_only_its_element)
 {
     given("RPUSH k job job");
@@ -545,6 +555,17 @@ Test(sites, floats_keep_their_digits_beside_large_sums)
         run(i == 0 ? &a : &b, "INCRBYFLOAT balance 0.1");
     }
     both_answer("MGET k balance", "*2\r\n$1\r\n2\r\n$5\r\n0.325\r\n");
+}
+
+Test(sites, a_removal_that_came_to_an_evicted_key_is_sent_again_if_it_beats_the_new_value)
+{
+    given("SADD k old other");
+    site_evict(&b, KEY);
+    site_advance(&a, 5000);
+    run(&a, "SREM k old");
+    site_settle(&a, &b);
+    run(&b, "SADD k old new");
+    both_answer("SMEMBERS k", "*1\r\n$3\r\nnew\r\n");
 }
 
 Test(sites, changes_beside_a_draft_are_dropped_and_survive_it)
