@@ -3,15 +3,20 @@
 
 #include "modules/sites/dropped.h"
 
-/* Just above the deadline of the old value, so that every other one wins. A forgotten stamp is
- * below the floor that has ended the value. */
-static uint64_t removal_stamp(const struct gf_site_hint *hint, uint64_t stamp)
+/* Just above the deadline of the old value, so that every other one wins. A stamp that is
+ * forgotten or dropped is not above the key's highest. */
+static uint64_t removal_stamp(const struct gf_site_hint *hint)
 {
-    const struct gf_site_head *head = &hint->head;
-    uint64_t known = head->deadline_stamp > GF_STAMP_OLD ? head->deadline_stamp : head->floor;
+    uint64_t known = hint->head.deadline_stamp;
 
-    return known != GF_STAMP_NEVER && known < stamp ? gf_stamp_after(known, hint->key->site)
-                                                    : stamp;
+    return gf_stamp_after(known > GF_STAMP_OLD ? known : hint->known_top, hint->key->site);
+}
+
+/* A drop may have taken what this site knew of it. That of a draft is the arriving value's. */
+static bool old_value_may_have_deadline(const struct gf_site_hint *hint)
+{
+    return (hint->known_deadline_ms != 0 && hint->head.draft_floor == GF_STAMP_NEVER) ||
+           gf_site_dropped_has_key(hint);
 }
 
 /* Version 1 knows no rule for a deadline that the new key's site has forgotten. */
@@ -23,9 +28,8 @@ void gf_site_deadline_follow(struct gf_site_hint *hint, const struct gf_site_wri
     if (write->sets_deadline || hint->head.deadline_ms != write->deadline_ms ||
         (is_new && hint->key->version == 1)) {
         gf_site_hint_stamp_deadline(hint, stamp);
-    } else if (is_new && (hint->known_deadline_ms != 0 || gf_site_dropped_has_key(hint))) {
-        /* A drop may have taken what this site knew of the deadline. */
-        gf_site_hint_stamp_deadline(hint, removal_stamp(hint, stamp));
+    } else if (is_new && old_value_may_have_deadline(hint)) {
+        gf_site_hint_stamp_deadline(hint, removal_stamp(hint));
         gf_site_hint_echo_deadline(hint);
     }
 }

@@ -2,6 +2,8 @@
  *
  * A new key has no deadline. But that is no write: it would beat the deadline of the same key, made
  * at the other site a moment earlier. So a new key removes only a deadline that its site has known.
+ * If the site has forgotten that deadline's stamp, or has dropped a write to the key, it removes
+ * any deadline up to the key's highest stamp.
  */
 #pragma once
 

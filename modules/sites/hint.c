@@ -112,6 +112,7 @@ void gf_site_hint_open(struct gf_site_hint *hint, struct gf_site_key *key)
         head->deadline_stamp = gf_stamp_max(head->deadline_stamp, GF_STAMP_OLD);
     }
     gf_site_dropped_revive(hint);
+    hint->known_top = head->top;
 }
 
 bool gf_site_hint_may_be_evicted(const struct gf_site_hint *hint)

@@ -91,6 +91,7 @@ struct gf_site_hint {
     struct gf_site_key *key;
     struct gf_site_head head;
     uint64_t known_deadline_ms;            /* that the head had, though a new value may have none */
+    uint64_t known_top;                    /* head.top, before a write has raised it */
     bool is_new;                           /* there was no head */
     bool sends_value;                      /* since it was opened, the whole value has become due */
     bool is_leaving;                       /* the value is still there, but counts as gone */

@@ -119,6 +119,22 @@ Test(sites_deadline, a_key_that_is_made_anew_loses_a_deadline_whose_stamp_is_for
     }
 }
 
+Test(sites_deadline, a_key_that_is_made_anew_leaves_a_deadline_from_after_its_removal)
+{
+    static const char *const removals[] = {"DEL k", "HDEL k f"};
+
+    for (size_t i = 0; i < GF_COUNT(removals); i++) {
+        given("HSET k f old");
+        given("EXPIRE k 1000");
+        run(&a, "HDEL k f");
+        run(&b, removals[i]);
+        run(&a, "HSET k f new");
+        run(&a, "EXPIREAT k 4000000000");
+        run(&b, "HSET k f newer");
+        both_answer("EXPIRETIME k", ":4000000000\r\n");
+    }
+}
+
 Test(sites_deadline, a_renewal_is_not_confirmed_before_it_is_stored)
 {
     given("SET k old EX 100");

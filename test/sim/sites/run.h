@@ -44,7 +44,7 @@ struct sites_episode {
     bool has_one_clock;
     bool has_first_copy;  /* site 0 has data from before the link */
     bool is_updated;      /* both may begin with version 1 */
-    bool first_may_yield; /* as the second does otherwise, where no stamp decides */
+    bool first_may_yield; /* the seed picks which site loses a tie; otherwise it is site 1 */
     uint32_t upsets;      /* enum sites_upset */
 };
 
