@@ -89,6 +89,11 @@ static uint64_t key_digest(struct gf_site_hint *hint)
 
 /* ---- a difference ---- */
 
+static bool removal_may_be_dropped(const struct gf_site_hint *hint)
+{
+    return hint->dropped_cells != GF_STAMP_NEVER || gf_site_dropped_has_expiry(hint);
+}
+
 /* All that the other site has from before the epoch is to go. */
 static uint64_t epoch_floor(const struct gf_site_hint *hint, enum gf_site_role role)
 {
@@ -98,8 +103,8 @@ static uint64_t epoch_floor(const struct gf_site_hint *hint, enum gf_site_role r
     if (role != GF_SITE_REPLACES_ALL &&
         !(role == GF_SITE_REPLACES_OWN && gf_site_find_key(key, GF_SITE_DATA)))
         return GF_STAMP_NEVER;
-    if (hint->dropped_cells > floor) /* no lower floor would erase what was removed since */
-        return hint->dropped_cells;
+    if (key->dropped_stamp > floor && removal_may_be_dropped(hint))
+        return key->dropped_stamp; /* no lower floor would erase what was removed since */
     if (floor == hint->head.floor && gf_stamp_is_of(floor, key->site))
         return floor;
     return gf_stamp_after(floor, key->site);
@@ -205,18 +210,26 @@ static bool check_parse(const struct gf_site_key *key, struct gf_bytes bytes,
            ret_check->role <= (key->epoch_ms != 0 ? GF_SITE_YIELDS_SHARED : GF_SITE_MERGES);
 }
 
-/* The value that was under way has expired here or lost all its cells, and that was dropped. */
-static void draft_disown(struct gf_site_hint *hint, uint64_t draft_floor)
+/* The value that was under way has expired here or lost all its cells, and that was dropped. Or
+ * it was made after an expiry, whose floor the drop has taken. */
+static bool draft_is_orphaned(const struct gf_site_hint *hint, uint64_t draft_floor)
 {
     struct gf_site_key *key = hint->key;
 
     if (draft_floor <= hint->head.floor || draft_floor < hint->head.draft_floor ||
-        draft_floor > gf_stamp_at(key->now_ms) || gf_site_find_key(key, GF_SITE_DATA))
-        return;
-    if (gf_site_dropped_has_expiry(hint) || hint->dropped_cells != GF_STAMP_NEVER) {
-        gf_site_hint_set_floor(hint, gf_stamp_after(draft_floor, key->site));
-        attempt_begin(hint);
-    }
+        draft_floor > gf_stamp_at(key->now_ms))
+        return false;
+    if (gf_site_find_key(key, GF_SITE_DATA))
+        return draft_floor > GF_STAMP_OLD && gf_site_dropped_has_expiry(hint);
+    return removal_may_be_dropped(hint);
+}
+
+static void draft_disown(struct gf_site_hint *hint, uint64_t draft_floor)
+{
+    uint64_t floor = gf_stamp_max(draft_floor, gf_stamp_at(hint->key->epoch_ms));
+
+    gf_site_hint_set_floor(hint, gf_stamp_after(floor, hint->key->site));
+    attempt_begin(hint);
 }
 
 /* A site that replaces does so in its own checks, and in those of the site that yields. */
@@ -234,7 +247,10 @@ struct gf_site_merged gf_site_check(struct gf_site_key *key, struct gf_bytes byt
         return result;
     if (gf_site_role_yields((enum gf_site_role)check.role))
         role = gf_site_role_opposite((enum gf_site_role)check.role);
-    draft_disown(&hint, check.draft_floor);
+    /* A higher floor ends that draft, too. */
+    if (epoch_floor(&hint, role) <= check.draft_floor &&
+        draft_is_orphaned(&hint, check.draft_floor))
+        draft_disown(&hint, check.draft_floor);
     result.wants_value = new_floor_of(&hint, role) <= gf_stamp_max(check.floor, check.new_floor);
     difference_mend(&hint, role, check.new_floor > hint.head.floor);
     return result;

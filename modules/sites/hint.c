@@ -68,14 +68,20 @@ bool gf_site_unconfirmed_has_marks(const struct gf_object *hint)
     return head_of(hint).marks != GF_SITE_NONE;
 }
 
+/* The sender of such a value gives it up, and the receiver its draft. A first copy has no floor. */
+static bool value_is_before_epoch(const struct gf_site_key *key, uint64_t floor, uint64_t attempt)
+{
+    return (floor > GF_STAMP_OLD ? floor : attempt) < gf_stamp_at(key->epoch_ms);
+}
+
 /* One site has gone back to older data, or has lost to the other. */
 static void head_enter_epoch(struct gf_site_hint *hint)
 {
     struct gf_site_head *head = &hint->head;
     uint64_t epoch = gf_stamp_at(hint->key->epoch_ms);
 
-    if (head->floor < epoch && head->phase != GF_SITE_SEND_RECORDS &&
-        (head->floor != GF_STAMP_NEVER || head->since_ms < hint->key->epoch_ms))
+    if (head->phase != GF_SITE_SEND_RECORDS &&
+        value_is_before_epoch(hint->key, head->floor, head->attempt))
         gf_site_hint_restart(hint, GF_SITE_SEND_RECORDS);
     if (head->floor < epoch) {
         head->floor = GF_STAMP_NEVER;
@@ -411,7 +417,7 @@ bool gf_site_hint_close(struct gf_site_hint *hint)
     struct gf_site_head *head = &hint->head;
     bool has_work;
 
-    if (head->draft_floor > GF_STAMP_OLD && head->draft_floor < gf_stamp_at(hint->key->epoch_ms))
+    if (value_is_before_epoch(hint->key, head->draft_floor, head->draft_attempt))
         draft_remove(hint);
     if (hint->sends_value && gf_site_kind_is_collection(kind))
         sums_resend(hint);

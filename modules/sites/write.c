@@ -340,6 +340,14 @@ uint64_t gf_site_evicted(struct gf_site_key *key)
     return hint.is_leaving ? GF_STAMP_OLD : head->top;
 }
 
+/* The other site has replaced the value since it has asked for this one. It may have dropped any
+ * other draft, and only a comparison would end that, which waits for this key. */
+static bool draft_may_be_later(const struct gf_site_head *head, uint64_t asked_ms)
+{
+    return head->draft_floor != GF_STAMP_NEVER && head->draft_attempt == 0 &&
+           head->draft_floor >= gf_stamp_at(asked_ms);
+}
+
 void gf_site_resend(struct gf_site_key *key, uint64_t time_ms)
 {
     enum gf_site_kind kind = gf_site_kind_of(gf_site_find_key(key, GF_SITE_DATA));
@@ -347,13 +355,15 @@ void gf_site_resend(struct gf_site_key *key, uint64_t time_ms)
     uint64_t stamp;
 
     gf_site_hint_open(&hint, key);
-    if (kind == GF_SITE_NONE || hint.head.since_ms == 0 || hint.head.draft_floor != GF_STAMP_NEVER)
+    if (kind == GF_SITE_NONE || hint.head.since_ms == 0)
         return;
     if (time_ms == GF_SITE_RESEND_UNCUT) {
         hint.head.tail_start = 0;
         (void)gf_site_hint_close(&hint);
         return;
     }
+    if (draft_may_be_later(&hint.head, time_ms))
+        return;
     if (time_ms < key->now_ms || time_ms > key->now_ms + GF_SITE_AHEAD_MS)
         time_ms = key->now_ms;
     stamp = gf_site_hint_stamp(&hint, time_ms);

@@ -215,9 +215,9 @@ gf_add_test(sim_revisions_unfenced BUILDS quick LIMIT 900 LABELS sim
 add_subdirectory(sites)
 set(sim_program sim_sites)
 sim_test(sim_sites 1..120 1..12)
-sim_test(sim_sites_found
-         442,463,849,1124,1139,1296,1416,1648,1915,2679,3241,3340,3346,3385,5016,5575,5711,8934,9288,9423,9565,20850,31789,36903,51466
-         3346,5575)
+string(JOIN , found 442 463 849 1124 1139 1296 1416 1648 1915 2679 3241 3340 3346 3385 5016 5575
+       5711 8934 9288 9423 9565 20850 31789 36903 51466 100582 105702 123510 168786 186792 200369)
+sim_test(sim_sites_found ${found} 3346,5575)
 
 add_subdirectory(feed)
 set(sim_program sim_feed)
