@@ -155,9 +155,8 @@ static void difference_mend(struct gf_site_hint *hint, enum gf_site_role role, b
     /* The floor of dropped cells or marks stands for writes, and that of an epoch does not. */
     if (head->step != step && (floor == GF_STAMP_NEVER || floor > hint->dropped_cells))
         attempt_begin(hint);
-    /* Closing removes a draft from before the epoch. */
     if (head->phase != GF_SITE_SEND_RECORDS || head->sends_deadline ||
-        head->draft_floor != GF_STAMP_NEVER)
+        gf_site_hint_has_void_draft(hint))
         (void)gf_site_hint_close(hint);
 }
 
@@ -187,7 +186,7 @@ void gf_site_check_read(struct gf_site_key *key, enum gf_site_role role, struct 
 
     gf_site_hint_open(&hint, key);
     check.floor = hint.head.floor;
-    check.draft_floor = hint.head.draft_floor;
+    check.draft_floor = gf_site_hint_has_void_draft(&hint) ? GF_STAMP_NEVER : hint.head.draft_floor;
     check.new_floor = new_floor_of(&hint, role);
     check.digest = check.is_large ? 0 : key_digest(&hint);
     gf_site_put_u64(out, 0);

@@ -12,11 +12,13 @@ static uint64_t removal_stamp(const struct gf_site_hint *hint)
     return gf_stamp_after(known > GF_STAMP_OLD ? known : hint->known_top, hint->key->site);
 }
 
-/* A drop may have taken what this site knew of it. That of a draft is the arriving value's. */
+/* A drop may have taken what this site knew of it. An arriving value keeps one that is not over. */
 static bool old_value_may_have_deadline(const struct gf_site_hint *hint)
 {
-    return (hint->known_deadline_ms != 0 && hint->head.draft_floor == GF_STAMP_NEVER) ||
-           gf_site_dropped_has_key(hint);
+    bool is_of_draft =
+        hint->head.draft_floor != GF_STAMP_NEVER && hint->known_deadline_ms > hint->key->now_ms;
+
+    return (hint->known_deadline_ms != 0 && !is_of_draft) || gf_site_dropped_has_key(hint);
 }
 
 /* Version 1 knows no rule for a deadline that the new key's site has forgotten. */

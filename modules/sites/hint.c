@@ -404,6 +404,12 @@ static void sums_resend(struct gf_site_hint *hint)
     }
 }
 
+bool gf_site_hint_has_void_draft(const struct gf_site_hint *hint)
+{
+    return hint->head.draft_floor != GF_STAMP_NEVER &&
+           value_is_before_epoch(hint->key, hint->head.draft_floor, hint->head.draft_attempt);
+}
+
 static void draft_remove(struct gf_site_hint *hint)
 {
     if (hint->head.draft_floor != GF_STAMP_NEVER && gf_site_find(hint->key, GF_SITE_DRAFT))
@@ -417,7 +423,7 @@ bool gf_site_hint_close(struct gf_site_hint *hint)
     struct gf_site_head *head = &hint->head;
     bool has_work;
 
-    if (value_is_before_epoch(hint->key, head->draft_floor, head->draft_attempt))
+    if (gf_site_hint_has_void_draft(hint))
         draft_remove(hint);
     if (hint->sends_value && gf_site_kind_is_collection(kind))
         sums_resend(hint);

@@ -161,6 +161,9 @@ void gf_site_hint_restart(struct gf_site_hint *hint, enum gf_site_phase phase);
  * floor of this site is then sent with the whole value. A draft goes. */
 void gf_site_hint_set_floor(struct gf_site_hint *hint, uint64_t floor);
 
+/* gf_site_hint_has_void_draft - it is from before the epoch. Closing the hint removes it. */
+bool gf_site_hint_has_void_draft(const struct gf_site_hint *hint);
+
 /* gf_site_hint_stamp_deadline - this site has written head.deadline_ms. A stamp that is not
  * above all of the key's needs an echo, too. */
 void gf_site_hint_stamp_deadline(struct gf_site_hint *hint, uint64_t stamp);

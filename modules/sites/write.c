@@ -340,12 +340,12 @@ uint64_t gf_site_evicted(struct gf_site_key *key)
     return hint.is_leaving ? GF_STAMP_OLD : head->top;
 }
 
-/* The other site has replaced the value since it has asked for this one. It may have dropped any
- * other draft, and only a comparison would end that, which waits for this key. */
+/* The other site may have replaced the value since it asked, and rounded that time up. It may have
+ * dropped the rest of any other draft, and the comparison that would end it waits for this key. */
 static bool draft_may_be_later(const struct gf_site_head *head, uint64_t asked_ms)
 {
     return head->draft_floor != GF_STAMP_NEVER && head->draft_attempt == 0 &&
-           head->draft_floor >= gf_stamp_at(asked_ms);
+           (head->draft_floor >> GF_STAMP_TIME_SHIFT) + 1 >= asked_ms;
 }
 
 void gf_site_resend(struct gf_site_key *key, uint64_t time_ms)

@@ -53,16 +53,21 @@ Test(sites_compare, an_epoch_keeps_only_the_new_value_after_a_dropped_expiry)
     both_answer("HKEYS k", "*1\r\n$3\r\nnew\r\n");
 }
 
-/* A large hash with a deadline, which the link has not seen. Its first part arrives. */
-static void draft_begin(struct site_fixture *from, struct site_fixture *to, enum gf_site_role role)
+/* A large hash with a deadline, which the link has not seen. */
+static void hash_fill(struct site_fixture *site)
 {
     for (uint32_t i = 0; i < 2000; i++) {
         char line[40];
 
         (void)snprintf(line, sizeof(line), "HSET k %u v", i);
-        (void)exec_run(&from->exec, line);
+        (void)exec_run(&site->exec, line);
     }
-    (void)exec_run(&from->exec, "EXPIRE k 5");
+    (void)exec_run(&site->exec, "EXPIRE k 5");
+}
+
+static void draft_begin(struct site_fixture *from, struct site_fixture *to, enum gf_site_role role)
+{
+    hash_fill(from);
     cr_assert_null(gf_site_adopt(site_key(from, KEY), role));
     cr_assert(site_send(from, to));
     cr_assert_not_null(gf_site_find(site_key(to, KEY), GF_SITE_DRAFT));
@@ -73,6 +78,29 @@ Test(sites_compare, a_write_beside_a_draft_leaves_its_deadline)
     draft_begin(&a, &b, GF_SITE_MERGES);
     run(&b, "HSET k seen 1");
     both_answer("TTL k", ":5\r\n");
+}
+
+Test(sites_compare, a_write_after_the_deadline_of_a_draft_stays)
+{
+    hash_fill(&a);
+    gf_site_after_write(site_key(&a, KEY), &(struct gf_site_write){.sets_deadline = true});
+    cr_assert_null(deliver().refusal);
+    pass(10000);
+    run(&b, "HSET k new 1");
+    site_send(&b, &a);
+    both_answer("HKEYS k", "*1\r\n$3\r\nnew\r\n");
+}
+
+Test(sites_compare, a_draft_from_before_the_epoch_does_not_erase_the_preferred_value)
+{
+    draft_begin(&a, &b, GF_SITE_MERGES);
+    run(&b, "HSET k preferred 1");
+    epoch_begin();
+    pass(10000);
+    site_drop(&a, KEY);
+    pass(1);
+    site_compare(&b, &a, KEY, GF_SITE_REPLACES_ALL);
+    both_answer("HKEYS k", "*1\r\n$9\r\npreferred\r\n");
 }
 
 Test(sites_compare, an_epoch_erases_what_a_dropped_expiry_has_ended_beside_a_draft)
