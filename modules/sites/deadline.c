@@ -12,7 +12,8 @@ static uint64_t removal_stamp(const struct gf_site_hint *hint)
     return gf_stamp_after(known > GF_STAMP_OLD ? known : hint->known_top, hint->key->site);
 }
 
-/* A drop may have taken what this site knew of it. An arriving value keeps one that is not over. */
+/* A drop may have taken what this site knew of that deadline. Beside a draft, a deadline that is
+ * not over belongs to the arriving value. */
 static bool old_value_may_have_deadline(const struct gf_site_hint *hint)
 {
     bool is_of_draft =

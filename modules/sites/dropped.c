@@ -2,6 +2,7 @@
 #include "modules/sites/dropped.h"
 
 #include "core/hash.h"
+#include "modules/sites/marks.h"
 #include "modules/sites/sites.h"
 
 /* What an item says of its key. These are stored, inside of hashes. */
@@ -121,6 +122,28 @@ bool gf_site_dropped_has_expiry(const struct gf_site_hint *hint)
            stamp_of(hint, ITEM_EXPIRY) != GF_STAMP_NEVER;
 }
 
+/* The filter does not tell when the key expired, only that it was before the last drop. */
+static void floor_blame_expiry(struct gf_site_hint *hint)
+{
+    const struct gf_site_key *key = hint->key;
+    uint64_t dropped_ms = key->dropped_stamp >> GF_STAMP_TIME_SHIFT;
+
+    hint->head.cause =
+        (struct gf_site_cause){.expired_ms = dropped_ms < key->now_ms ? dropped_ms : key->now_ms};
+}
+
+/* With dropped marks, the comparison sets the floor: one set here would count as a DEL at the next
+ * drop. With unsent removals, the key has had a value since its expiry. */
+void gf_site_dropped_revive_expiry(struct gf_site_hint *hint)
+{
+    if (!gf_site_dropped_has_expiry(hint) || hint->dropped_marks != GF_STAMP_NEVER ||
+        gf_site_hint_has_records(hint, GF_SITE_UNCONFIRMED))
+        return;
+    hint->head.top = gf_stamp_max(hint->head.top, hint->key->dropped_stamp);
+    gf_site_hint_set_floor(hint, gf_site_hint_stamp(hint, 0));
+    floor_blame_expiry(hint);
+}
+
 bool gf_site_dropped_has_other_kind(const struct gf_site_hint *hint, enum gf_site_kind kind)
 {
     for (uint32_t it = GF_SITE_WHOLE; hint->dropped_cells != 0 && it <= GF_SITE_ELEMENT; it++) {
@@ -152,14 +175,37 @@ void gf_site_dropped_cover(struct gf_site_hint *hint, uint64_t floor, uint64_t s
         hint->head.seen = seen;
 }
 
+uint64_t gf_site_dropped_seen(const struct gf_site_head *head)
+{
+    if (head->seen != GF_STAMP_NEVER || gf_site_replacement_is_unconfirmed(head))
+        return head->seen;
+    return gf_stamp_max(head->floor, GF_STAMP_OLD);
+}
+
+/* All that this site has changed would outlast a value that comes back above the dropped marks:
+ * they are laid over it, and what is unsent is later. */
+static bool changes_can_be_laid(struct gf_site_hint *hint)
+{
+    const struct gf_object *object = gf_site_find_key(hint->key, GF_SITE_DATA);
+
+    if (hint->head.since_ms != 0 && gf_stamp_at(hint->head.since_ms) <= hint->dropped_marks)
+        return false;
+    if (!object)
+        return !gf_site_dropped_has_other_kind(hint, GF_SITE_ELEMENT);
+    if (gf_site_kind_of(object) == GF_SITE_STRING)
+        return gf_site_hint_marks_string(hint) || gf_site_hint_takes_marks(hint, GF_SITE_BIT);
+    return gf_site_whole_takes_marks(object);
+}
+
+/* After an expiry, the other site may have a ground that this one lacks. A plain floor would erase
+ * it, and that of an expiry has it sent back. */
 void gf_site_dropped_cover_marks(struct gf_site_hint *hint)
 {
-    const struct gf_site_head *head = &hint->head;
-    uint64_t seen = head->seen;
+    bool wants_ground = gf_site_dropped_has_expiry(hint) && changes_can_be_laid(hint);
 
-    if (seen == GF_STAMP_NEVER && !gf_site_replacement_is_unconfirmed(head))
-        seen = gf_stamp_max(head->floor, GF_STAMP_OLD);
-    gf_site_dropped_cover(hint, hint->dropped_marks, seen);
+    gf_site_dropped_cover(hint, hint->dropped_marks, gf_site_dropped_seen(&hint->head));
+    if (wants_ground && hint->head.floor != GF_STAMP_NEVER)
+        floor_blame_expiry(hint);
 }
 
 /* ---- dropping ---- */

@@ -29,8 +29,13 @@ bool gf_site_dropped_has_floor(const struct gf_site_hint *hint, uint64_t stamp);
 bool gf_site_dropped_has_key(const struct gf_site_hint *hint);
 
 /* gf_site_dropped_has_expiry - the other site may have renewed the value that has expired here.
- * Marks must not make a new ground beside that one. */
+ * Marks must not make a new ground beside that one, unless a floor is to follow. */
 bool gf_site_dropped_has_expiry(const struct gf_site_hint *hint);
+
+/* gf_site_dropped_revive_expiry - for a key that had no value before this write or message. Such an
+ * expiry gets a floor again, and the other site answers with any value that has outlived the last
+ * drop. Does nothing beside dropped marks or unsent cells. */
+void gf_site_dropped_revive_expiry(struct gf_site_hint *hint);
 
 /* gf_site_dropped_has_other_kind - the key has had dropped cells or marks that are not of
  * `kind`. */
@@ -42,6 +47,9 @@ void gf_site_dropped_store_cells(struct gf_site_hint *hint);
 /* gf_site_dropped_cover_marks - nothing can list dropped marks, so they go with the whole value,
  * under a floor. The other site lays its own over it (overlay.h). */
 void gf_site_dropped_cover_marks(struct gf_site_hint *hint);
+
+/* gf_site_dropped_seen - gf_site_head.seen for a new floor that only carries marks. */
+uint64_t gf_site_dropped_seen(const struct gf_site_head *head);
 
 /* gf_site_dropped_cover - sends the value under this floor, with that gf_site_head.seen. */
 void gf_site_dropped_cover(struct gf_site_hint *hint, uint64_t floor, uint64_t seen);

@@ -5,6 +5,7 @@
 
 #include "core/alloc.h"
 #include "modules/sites/dropped.h"
+#include "modules/sites/marks.h"
 #include "modules/sites/order.h"
 #include "modules/sites/sites.h"
 
@@ -208,6 +209,18 @@ static void record_parse(const struct gf_site_hint *hint, const struct gf_dict_e
     cell->is_void = gf_stamp_max(gf_site_cell_newest(cell), cell->echo) < epoch;
 }
 
+/* No write removes a bit or a whole value, or changes a list or a filter as a whole, without a
+ * floor. If such a cell seems dropped, that was an earlier value's, or an error of the filter. */
+static bool cell_may_be_written(struct gf_site_key *key, enum gf_site_kind kind, bool is_present)
+{
+    const struct gf_object *object;
+
+    if (kind != GF_SITE_WHOLE)
+        return is_present || kind != GF_SITE_BIT;
+    object = is_present ? gf_site_find_key(key, GF_SITE_DATA) : NULL;
+    return object && !gf_site_whole_takes_marks(object);
+}
+
 void gf_site_hint_find(struct gf_site_hint *hint, struct gf_bytes id, bool is_present,
                        struct gf_site_cell *ret_cell)
 {
@@ -219,9 +232,8 @@ void gf_site_hint_find(struct gf_site_hint *hint, struct gf_bytes id, bool is_pr
     cell->has_record = cell->is_unconfirmed || field_find(hint->key, GF_SITE_STAMPS, id, &entry);
     if (cell->has_record)
         record_parse(hint, &entry, is_present, cell);
-    /* No write removes a bit. If the filter names an absent one, it errs. */
     if ((!cell->has_record || cell->is_void) && gf_site_dropped_has_cell(hint, id) &&
-        (is_present || gf_site_id_kind(id) != GF_SITE_BIT)) {
+        cell_may_be_written(hint->key, gf_site_id_kind(id), is_present)) {
         cell->stamp = hint->dropped_cells;
         cell->is_dropped = cell->is_unconfirmed = cell->has_record = true;
         cell->is_void = false;

@@ -8,6 +8,11 @@
 #define RANK_MAX 51u
 #define COUNT_MAX (INT64_C(1) << 40) /* of a layer; a filter of 1 MiB holds far less */
 
+bool gf_site_whole_takes_marks(const struct gf_object *object)
+{
+    return gf_object_type(object) == GF_TYPE_LIST || gf_object_type(object) == GF_TYPE_BLOOM;
+}
+
 const struct gf_bloom *gf_site_filter_of(const struct gf_object *object)
 {
     return object && gf_object_type(object) == GF_TYPE_BLOOM ? gf_object_pointer(object) : NULL;

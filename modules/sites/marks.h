@@ -39,6 +39,9 @@ struct __attribute__((packed)) gf_site_item {
     uint64_t first, step;
 };
 
+/* gf_site_whole_takes_marks - it is a list or a Bloom filter, or a stub of one. */
+bool gf_site_whole_takes_marks(const struct gf_object *object);
+
 /* gf_site_filter_of - NULL unless the object is a Bloom filter. */
 const struct gf_bloom *gf_site_filter_of(const struct gf_object *object);
 

@@ -251,10 +251,11 @@ static bool cell_fits(const struct gf_site_cell *cell, enum gf_site_kind kind,
     }
 }
 
+/* An expiry ends this site's value with its marks. An emptied list's dropped pops still apply. */
 static bool message_fits(const struct gf_site_message *message, enum gf_site_kind kind,
                          const struct gf_object *own)
 {
-    bool fits = message->part == GF_SITE_PART_ALL && message->cause.expired_ms == 0 &&
+    bool fits = message->part == GF_SITE_PART_ALL && (message->cause.expired_ms == 0 || !own) &&
                 message->known_size == 0;
     struct gf_loader cells = message->cells;
     bool has_ground = kind == GF_SITE_ELEMENT;

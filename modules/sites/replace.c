@@ -171,6 +171,19 @@ static bool value_is_renewed(struct gf_site_merge *merge)
            head->deadline_stamp >= cause->expired_stamp && head->floor >= cause->deleted_stamp;
 }
 
+/* Just above the expiry, so that the other site's later writes stay. If that floor has only carried
+ * marks, so does this one, and the other site lays them over the value. */
+static void value_renew(struct gf_site_merge *merge)
+{
+    const struct gf_site_message *message = &merge->message;
+    struct gf_site_head *head = &merge->hint.head;
+    uint64_t seen = message->seen < message->floor ? gf_site_dropped_seen(head) : GF_STAMP_NEVER;
+
+    gf_site_hint_set_floor(&merge->hint, gf_stamp_after(message->floor, merge->key->site));
+    head->seen = seen;
+    head->renewed_step = head->step;
+}
+
 /* What this site has dropped meets a floor. One that only carries marks erases none of it. */
 static void dropped_defend(struct gf_site_merge *merge)
 {
@@ -180,8 +193,20 @@ static void dropped_defend(struct gf_site_merge *merge)
 
     if (message->seen < message->floor && gf_site_dropped_has_floor(hint, message->seen))
         gf_site_dropped_cover(hint, gf_stamp_after(message->floor, merge->key->site), 0);
-    else if (has_marks && !gf_site_overlay_prepare(merge) && message->floor < hint->dropped_marks)
+    else if (has_marks && !value_is_renewed(merge) && !gf_site_overlay_prepare(merge) &&
+             message->floor < hint->dropped_marks)
         gf_site_dropped_cover_marks(hint);
+}
+
+/* The key is gone, and has had stamps above this floor. So the message may be a repeated one, with
+ * an outdated value. Only the floor of the key's expiry would stop it, and a drop takes that. */
+static bool floor_may_be_late(struct gf_site_merge *merge)
+{
+    const struct gf_site_hint *hint = &merge->hint;
+
+    return !hint->is_new && merge->message.floor < hint->head.top &&
+           hint->dropped_cells == GF_STAMP_NEVER && hint->head.draft_floor == GF_STAMP_NEVER &&
+           !gf_site_merge_value(merge);
 }
 
 static void floor_merge(struct gf_site_merge *merge)
@@ -197,9 +222,7 @@ static void floor_merge(struct gf_site_merge *merge)
     if (floor > head->cause.deleted_stamp)
         head->cause.deleted_stamp = GF_STAMP_NEVER;
     if (floor > head->floor && floor >= head->draft_floor && value_is_renewed(merge)) {
-        /* Just above the expiry, so that the other site's later writes stay. */
-        gf_site_hint_set_floor(&merge->hint, gf_stamp_after(floor, merge->key->site));
-        head->renewed_step = head->step;
+        value_renew(merge);
         return;
     }
     merge->result.lost_count += is_conflict && merge->overlay.kind == GF_SITE_NONE;
@@ -219,6 +242,8 @@ bool gf_site_replace(struct gf_site_merge *merge)
 
     if (head->draft_floor != GF_STAMP_NEVER && head->draft_floor == message->part_floor)
         draft_begin(merge, head->draft_floor);
+    if (message->floor != GF_STAMP_NEVER && floor_may_be_late(merge))
+        gf_site_dropped_revive_expiry(&merge->hint);
     if (message->floor != GF_STAMP_NEVER)
         floor_merge(merge);
     else if (message->part == GF_SITE_PART_FIRST && message->part_floor == GF_STAMP_OLD &&

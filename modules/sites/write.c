@@ -240,8 +240,7 @@ static bool old_value_may_be_there(struct gf_site_hint *hint, const struct gf_si
     if ((kind != hint->head.kind || (has_marks && write->marks != hint->head.marks)) &&
         gf_site_hint_has_records(hint, GF_SITE_UNCONFIRMED))
         return true;
-    return gf_site_dropped_has_other_kind(hint, has_marks ? write->marks : kind) ||
-           (has_marks && gf_site_dropped_has_expiry(hint));
+    return gf_site_dropped_has_other_kind(hint, has_marks ? write->marks : kind);
 }
 
 /* Stamps the changed cells. Returns false if the write must count as a replacement instead.
@@ -291,6 +290,8 @@ void gf_site_after_write(struct gf_site_key *key, const struct gf_site_write *wr
         return;
     gf_site_hint_open(&hint, key);
     begins_anew = write->kind == GF_SITE_NONE && gf_site_hint_may_be_evicted(&hint);
+    if (write->kind == GF_SITE_NONE && write->marks != GF_SITE_NONE)
+        gf_site_dropped_revive_expiry(&hint);
     stamp = gf_site_hint_stamp(&hint, key->now_ms);
     if (write->kind != GF_SITE_NONE)
         hint.head.kind = write->kind;
@@ -340,8 +341,9 @@ uint64_t gf_site_evicted(struct gf_site_key *key)
     return hint.is_leaving ? GF_STAMP_OLD : head->top;
 }
 
-/* The other site may have replaced the value since it asked, and rounded that time up. It may have
- * dropped the rest of any other draft, and the comparison that would end it waits for this key. */
+/* Whether the other site may have written the draft's value after it asked for this one. That site
+ * has rounded `asked_ms` up. No other draft may hold up the answer: its sender may have dropped the
+ * rest, and the comparison that would end it waits for this key. */
 static bool draft_may_be_later(const struct gf_site_head *head, uint64_t asked_ms)
 {
     return head->draft_floor != GF_STAMP_NEVER && head->draft_attempt == 0 &&

@@ -39,6 +39,18 @@ static inline void run(struct site_fixture *site, const char *line)
     pass(1);
 }
 
+/* Elements from before the link. */
+static inline void fill(struct site_fixture *site, bool is_hash, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        char text[GF_I64_TEXT_MAX];
+        struct gf_bytes name = gf_bytes_of_u64(text, i);
+        struct gf_bytes words[] = {gf_bytes_of(is_hash ? "HSET" : "SADD"), KEY, name, name};
+
+        (void)exec_run_words(&site->exec, words, GF_COUNT(words), NULL);
+    }
+}
+
 /* Both sites have this write, and have forgotten its stamps. */
 static inline void given(const char *line)
 {

@@ -6,18 +6,6 @@
 
 TestSuite(sites, .init = setup, .fini = teardown, .timeout = 120);
 
-/* Elements from before the link. */
-static void fill(struct site_fixture *site, bool is_hash, uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++) {
-        char text[GF_I64_TEXT_MAX];
-        struct gf_bytes name = gf_bytes_of_u64(text, i);
-        struct gf_bytes words[] = {gf_bytes_of(is_hash ? "HSET" : "SADD"), KEY, name, name};
-
-        (void)exec_run_words(&site->exec, words, GF_COUNT(words), NULL);
-    }
-}
-
 Test(sites, the_later_set_wins_and_the_loser_is_counted)
 {
     run(&a, "SET k a");
