@@ -144,7 +144,7 @@ class Cache(unittest.TestCase):
         self.server.restart("--maxmemory", 44 * MB, "--maxmemory-policy", "allkeys-lru")
         self.connect()
         self.set_keys("new", 100)
-        self.assertTrue(eventually(lambda: self.server.rss_bytes() < 1.05 * 44 * MB,
+        self.assertTrue(eventually(lambda: self.server.rss_bytes() < 1.03 * 44 * MB,
                                    PATIENT_SECONDS))
         self.assertGreater(self.keys(), 20000)
 

@@ -109,6 +109,8 @@ uint64_t gf_footprint_outside_size_max(const struct gf_worker *worker)
     uint64_t limit = worker->settings.maxmemory;
     uint64_t size = gf_footprint_usual_outside_size(worker);
 
+    if (worker->settings.durability != GF_DURABILITY_NONE)
+        size += worker->core->count * CORE_LOG_SIZE;
     if (worker->settings.cold_size > 0)
         size += limit / HOLES_PART;
     size = gf_lesser(gf_lesser(size, limit / OUTSIDE_PART_MAX), gf_less(limit, WORKING_SIZE));

@@ -29,7 +29,7 @@ bool gf_footprint_fits(const struct gf_worker *worker, size_t size);
 uint64_t gf_footprint_usual_outside_size(const struct gf_worker *worker);
 
 /* gf_footprint_outside_size_max - how much of gf_maxmemory.outside counts towards the limit: a
- * quarter of the limit; or more, for code and stacks, as far as that leaves room for keys.
+ * quarter of the limit; or more, for code, stacks and a log, as far as that leaves room for keys.
  * Values that go to disk are not lost, so they also make room for some holes. */
 uint64_t gf_footprint_outside_size_max(const struct gf_worker *worker);
 
